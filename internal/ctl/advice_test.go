@@ -37,13 +37,13 @@ func TestPastedCommands(t *testing.T) {
 		_, err := ctltest.Run(t, strings.Fields(step.command)...)
 		m := regexp.MustCompile(step.advice).FindStringSubmatch(fmt.Sprint(err))
 		if m == nil {
-			t.Fatalf("%s: %v", step.command, err)
+			t.Fatalf("%s: got the error %v, want advice that matches %q", step.command, err, step.advice)
 		}
 		cmd := exec.Command("bash", "-c", `netsyctl() { "$0" "$@"; }; `+m[1], self)
 		cmd.Dir = t.TempDir()
 		cmd.Env = append(os.Environ(), asNetsyctl+"=1", "NETSY_CONTEXT=other", "NETSY_BUCKET="+other.Dir, "NETSY_CONFIG="+other.Config)
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), step.prints+"\n") {
-			t.Errorf("%s: %v\n%s", m[1], err, out)
+			t.Errorf("%s: got the error %v, want none, and output that ends with %q:\n%s", m[1], err, step.prints, out)
 		}
 	}
 	if out := ctltest.MustRun(t, "pin", "list", "--context", "other"); !strings.Contains(out, "kept") {

@@ -82,11 +82,11 @@ func TestWrongUse(t *testing.T) {
 func TestVersion(t *testing.T) {
 	flag, command := ctltest.MustRun(t, "--version"), ctltest.MustRun(t, "version")
 	if flag != command || !strings.HasPrefix(flag, "netsyctl version dev (commit ") || !strings.Contains(flag, runtime.Version()) {
-		t.Errorf("%q, %q", flag, command)
+		t.Errorf("--version prints %q and version prints %q, want both to be the same line with the commit and Go's version", flag, command)
 	}
 	var i version.Info
 	if err := json.Unmarshal([]byte(ctltest.MustRun(t, "version", "-o", "json")), &i); err != nil || i != version.Get() {
-		t.Errorf("%+v, %v", i, err)
+		t.Errorf("version -o json gives %+v (error: %v), want %+v", i, err, version.Get())
 	}
 }
 
@@ -103,10 +103,10 @@ func TestNumbersAreDecimal(t *testing.T) {
 					return err
 				}
 				if err := with("08"); err != nil && with("8") == nil {
-					t.Errorf("%v: %v", p, err)
+					t.Errorf("%v: a flag accepts 8, but not 08: %v", p, err)
 				}
 				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ctl.ExitStatus(err) != ctltest.ExitInconclusive) {
-					t.Errorf("%v: %v", p, err)
+					t.Errorf("%v: got the error %v, want a usage error that says what the value must be", p, err)
 				}
 			}
 			walk(p, c.Subcommands)

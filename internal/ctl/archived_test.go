@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -26,9 +28,11 @@ func TestArchivedObjectsAreNotRestorable(t *testing.T) {
 			t.Errorf("verify: got %v, %v, want %s reported as archived", r.Findings, err, key)
 		}
 		v, err := clusterview.Collect(t.Context(), st, "demo", nil)
-		if err != nil || len(v.Hazards) != 1 || v.Hazards[0].Key != key || len(v.Reach.Pins) != pins {
-			t.Fatalf("status: got %+v, %v, want %s as a hazard, and %d pins", v, err, key, pins)
+		testutil.Must(t, err)
+		if len(v.Hazards) != 1 || v.Hazards[0].Key != key {
+			t.Fatalf("status has the hazards %+v, want only %s", v.Hazards, key)
 		}
+		testutil.Equal(t, "with "+key+" archived, the number of restorable pins", len(v.Reach.Pins), pins)
 		v.Redact()
 		if page, _ := json.Marshal(v); strings.Contains(string(page), "secret") {
 			t.Errorf("the status page names the pin: %s", page)

@@ -2,11 +2,14 @@ package ctl_test
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -30,8 +33,11 @@ func TestMissingDirectory(t *testing.T) {
 	} {
 		dir := filepath.Join(t.TempDir(), "missing")
 		out, err := ctltest.Run(t, append(strings.Fields(command), ctltest.ConfigOf(t, dir))...)
-		if want == refused && !(errors.Is(err, target.ErrNoDirectory) && strings.Contains(err.Error(), dir)) || want != refused && err != nil {
-			t.Errorf("%s: %v", command, err)
+		if want == refused {
+			testutil.ErrorIs(t, command, err, target.ErrNoDirectory)
+			testutil.Contains(t, command+": the error", fmt.Sprint(err), dir)
+		} else if err != nil {
+			t.Errorf("%s: got the error %v, want none", command, err)
 		}
 		if strings.HasPrefix(command, "import") && !strings.Contains(out, "file://"+dir) {
 			t.Errorf("%s doesn't name the bucket:\n%s", command, out)

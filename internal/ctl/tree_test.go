@@ -37,17 +37,17 @@ func TestOlderSpellings(t *testing.T) {
 			place := filepath.Join(t.TempDir(), "new")
 			out, err := ctltest.RunStdout(t, strings.Fields(strings.ReplaceAll(choice.ReplaceAllString(line, spelling), "NEW", place))...)
 			if err != nil || out == "" {
-				t.Errorf("%s: %q, %v", choice.ReplaceAllString(line, spelling), out, err)
+				t.Errorf("%s printed %q (error: %v), want success with some output", choice.ReplaceAllString(line, spelling), out, err)
 			}
 			return varying.ReplaceAllString(strings.ReplaceAll(out, place, "NEW"), "")
 		}
 		if older, present := output("$1"), output("$2"); older != present {
-			t.Errorf("%s:\n%s\n%s", line, older, present)
+			t.Errorf("%s: the older spelling prints\n%s\nwant the same as the present one:\n%s", line, older, present)
 		}
 	}
 	for _, line := range []string{"quota list", "cluster quota list"} { // TestQuota has running nodes
 		if _, err := ctltest.Run(t, strings.Fields(line)...); !errors.Is(err, target.ErrNeedsCertificate) {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("%s: got the error %v, want ErrNeedsCertificate", line, err)
 		}
 	}
 }
@@ -61,6 +61,6 @@ func TestExportAtATime(t *testing.T) {
 	var got etcdcmd.ExportResult
 	err := ctltest.RunJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
 	if err != nil || got.Revision != 9 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("export at the time of revision 9: got %+v (error: %v), want that revision", got, err)
 	}
 }

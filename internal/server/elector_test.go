@@ -4,10 +4,11 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -38,9 +39,9 @@ func TestElectorReadiness(t *testing.T) {
 			t.Helper()
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
-			if w.Code != code || !strings.Contains(w.Body.String(), says) || w.Header().Get("Content-Type") != "application/json" {
-				t.Errorf("%s: %d, %s", path, w.Code, w.Body)
-			}
+			testutil.Equal(t, path+": the status", w.Code, code)
+			testutil.Contains(t, path+": the body", w.Body.String(), says)
+			testutil.Equal(t, path+": the content type", w.Header().Get("Content-Type"), "application/json")
 		}
 		expect("/readyz", http.StatusOK, `"ok":true`)
 		ctx, cancel := context.WithCancel(t.Context())

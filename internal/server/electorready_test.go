@@ -2,9 +2,11 @@ package server
 
 import (
 	"errors"
-	"strings"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
@@ -37,8 +39,13 @@ func TestElectorJudged(t *testing.T) {
 		{false, nil, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},
 	} {
 		r := classifyElector(c.isLeader, c.held, instrumented.Outage{Since: now.Add(-c.since), Last: now.Add(-c.last), Err: c.unavailable})
-		if r.OK != c.ok || r.Code != c.code || r.IsLeader != c.isLeader || !strings.Contains(r.Reason, c.reason) || r.OK != (r.Reason == "") {
-			t.Errorf("%+v: %+v", c, r)
+		name := fmt.Sprintf("%+v: ", c)
+		testutil.Equal(t, name+"OK", r.OK, c.ok)
+		testutil.Equal(t, name+"Code", r.Code, c.code)
+		testutil.Equal(t, name+"IsLeader", r.IsLeader, c.isLeader)
+		testutil.Contains(t, name+"Reason", r.Reason, c.reason)
+		if r.OK != (r.Reason == "") {
+			t.Errorf("%sgot %+v, want a reason if and only if it is not OK", name, r)
 		}
 	}
 }

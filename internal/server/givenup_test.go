@@ -49,7 +49,7 @@ func TestStopDuringStart(t *testing.T) {
 		"compactor": func() error { return RunCompactor(ctx, silent(w.settings(t, 3)), 0, t.TempDir()) },
 	} {
 		if err := run(); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got the error %v, want none", name, err)
 		}
 	}
 	if _, err := CompactOnce(ctx, silent(w.settings(t, 4)), t.TempDir()); err == nil {

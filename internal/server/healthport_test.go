@@ -101,11 +101,11 @@ func TestHealthWhileStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	if status, body := ask(p, "/readyz"); status != 503 || !strings.Contains(body, `"code":"starting"`) {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("/readyz answered %d %s, want 503 with the code starting", status, body)
 	}
 	_, _ = unavailable.Stat(t.Context(), "k")
 	if status, body := ask(p, "/healthz"); status != 200 || !strings.Contains(body, "object storage doesn't answer") {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("/healthz answered %d %s, want 200 and that object storage doesn't answer", status, body)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	served := make(chan error)

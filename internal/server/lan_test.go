@@ -88,7 +88,7 @@ type host struct {
 	err    error // valid once done is closed
 }
 
-// start returns once the server is running or has exited.
+// start starts a server, and gives it two seconds to run or to exit.
 func (l *lan) start(c command) *host {
 	ctx, cancel := context.WithCancel(l.Context())
 	h := &host{command: c, lan: l, port: bufconn.Listen(16 << 10), cancel: cancel, done: make(chan struct{})}
@@ -219,7 +219,11 @@ func (h *host) put(value string) *pb.PutResponse {
 // serves checks that the node has the given cluster's data and accepts a write.
 func (h *host) serves(cluster string) {
 	h.lan.Helper()
-	if had := h.put(cluster).PrevKv; had == nil && cluster != "" || had != nil && string(had.Value) != cluster {
+	had := h.put(cluster).PrevKv
+	if had == nil && cluster != "" {
+		h.lan.Fatalf("%s has no data, want the data of %q", h.name, cluster)
+	}
+	if had != nil && string(had.Value) != cluster {
 		h.lan.Fatalf("%s has %v, not the data of %q", h.name, had, cluster)
 	}
 }

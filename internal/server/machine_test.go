@@ -99,7 +99,7 @@ func TestCheck(t *testing.T) {
 	}
 	settings.BindPeer = first.d.BindPeer
 	if out, err = run(settings); err == nil || !strings.HasPrefix(err.Error(), "1 of ") || !strings.Contains(out, "FAILED  port "+settings.BindPeer+": NETSY_BIND_PEER:") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got the error %v, want one failed check, of the peer port:\n%s", err, out)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestCheckChangesNothing(t *testing.T) {
 	var out bytes.Buffer
 	err = Check(context.Background(), silent(w.settings(t, 2)), config.NodeProgram, false, &out)
 	if err == nil || !strings.Contains(out.String(), "FAILED  node node-1 at "+gone) {
-		t.Errorf("%v\n%s", err, out.String())
+		t.Errorf("got the error %v, want a failed check of node-1:\n%s", err, out.String())
 	}
 	p := w.settings(t, 3)
 	w.cluster.Storage.BucketName = filepath.Join(w.dir, "none")

@@ -102,7 +102,7 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 		t.Fatal(err)
 	}
 	if r, err := d.newCompactor(t.TempDir()).Once(t.Context()); err != nil || r.Written == 0 {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("the compactor's pass returned %+v (error: %v), want a written snapshot", r, err)
 	}
 	backup.NewMetrics(d.metrics)
 	follow.NewMetrics(d.metrics)

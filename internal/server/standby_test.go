@@ -75,8 +75,8 @@ func (b *followedBucket) command(role, name string) command {
 // settle gives the processes time to work and to report.
 func (b *followedBucket) settle() { time.Sleep(12 * time.Second) }
 
-// roster settles, and returns the reports.
-func (b *followedBucket) roster() standby.Roster {
+// settledRoster calls settle, and then returns the reports.
+func (b *followedBucket) settledRoster() standby.Roster {
 	b.settle()
 	roster, err := standby.Read(b.lan.Context(), b.Store)
 	b.lan.must(err)
@@ -111,7 +111,7 @@ func TestStandbysTakeOver(t *testing.T) {
 			}
 			b.Write("owner")
 			b.Flush()
-			ready := b.roster().In(standby.Ready)
+			ready := b.settledRoster().In(standby.Ready)
 			testutil.Equal(l, "the number of ready processes", len(ready), len(roles))
 			testutil.Equal(l, "the loaded revision", ready[0].Revision, b.end())
 			testutil.Equal(l, "a registration before the hand-over", b.inUse(), false)
@@ -125,11 +125,11 @@ func TestStandbysTakeOver(t *testing.T) {
 			hosts[0].serves("owner@4")
 			l.Logf("%v: %d round trips, and %d requests in all, from the hand-over to the first write",
 				roles, time.Since(began)/roundTrip, requests.Load())
-			testutil.Equal(l, "the number of serving nodes", b.roster().In(standby.Serving).Nodes(), ready.Nodes())
+			testutil.Equal(l, "the number of serving nodes", b.settledRoster().In(standby.Serving).Nodes(), ready.Nodes())
 			for _, h := range hosts {
 				h.stop()
 			}
-			testutil.Equal(l, "the number of reports that are left", len(b.roster()), 0)
+			testutil.Equal(l, "the number of reports that are left", len(b.settledRoster()), 0)
 		})
 	}
 }
@@ -142,9 +142,9 @@ func TestStandbyFindsMissingPermissions(t *testing.T) {
 			store := fault.New(b.Store, fault.If(fault.Puts(denied), fault.Fail(objectstore.ErrPermanent)))
 			c.store = store
 			l.start(c)
-			l.says(b.roster(), "is failing: trying the permission to write "+denied)
+			l.says(b.settledRoster(), "is failing: trying the permission to write "+denied)
 			store.Heal()
-			l.says(b.roster(), "is ready")
+			l.says(b.settledRoster(), "is ready")
 		})
 	}
 }
@@ -162,9 +162,11 @@ func TestStandbyFindsAWrongKey(t *testing.T) {
 			c := b.command("node", "n")
 			c.key = key
 			_, err := l.check(c)
-			testutil.Equal(l, "the success of --check", err == nil, want == standby.Ready)
+			if (err == nil) != (want == standby.Ready) {
+				l.Errorf("--check returned %v for a node whose state should be %v", err, want)
+			}
 			h := l.start(c)
-			testutil.Equal(l, "the state", b.roster()[0].State, want)
+			testutil.Equal(l, "the state", b.settledRoster()[0].State, want)
 			h.stop()
 		}
 	})
@@ -176,7 +178,7 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 		c := b.command("node", "n")
 		for range 2 {
 			h := l.start(c)
-			l.says(b.roster(), "is ready")
+			l.says(b.settledRoster(), "is ready")
 			h.stop()
 			testutil.Equal(l, "the result of a stop", h.err, nil)
 		}
@@ -186,9 +188,9 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 		l.says(l.start(astray).failure(), refusal)
 		astray.store = other.Store
 		h := l.start(astray)
-		l.says(other.roster(), refusal)
+		l.says(other.settledRoster(), refusal)
 		other.handOver()
-		l.says(other.roster(), refusal)
+		l.says(other.settledRoster(), refusal)
 		l.says(h.failure(), refusal)
 
 		b.handOver()
@@ -199,7 +201,7 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 		other = l.followed()
 		astray.store = other.Store
 		l.start(astray)
-		l.says(other.roster(), "holds the data of a cluster")
+		l.says(other.settledRoster(), "holds the data of a cluster")
 	})
 }
 
@@ -209,7 +211,7 @@ func TestVoterThatStandsByKeepsItsDisk(t *testing.T) {
 		b := l.followed()
 		c, following := b.command("node", "n"), b.Get(registry.ClusterKey)
 		incarnationOf := func(h *host) string {
-			l.says(b.roster(), "is serving")
+			l.says(b.settledRoster(), "is serving")
 			h.stop()
 			peeked, err := mvcc.Peek(l.Context(), c.dir)
 			l.must(err)
@@ -222,7 +224,7 @@ func TestVoterThatStandsByKeepsItsDisk(t *testing.T) {
 		current := b.Get(registry.ClusterKey)
 		b.Put(registry.ClusterKey, following)
 		h = l.start(c)
-		l.says(b.roster(), "holds the data of a cluster")
+		l.says(b.settledRoster(), "holds the data of a cluster")
 		b.Put(registry.ClusterKey, current)
 		testutil.Equal(l, "the incarnation", incarnationOf(h), before)
 	})
@@ -237,11 +239,11 @@ func TestStandbyReloadsAfterAGap(t *testing.T) {
 			b.Flush()
 			h := l.start(b.command("node", "n"))
 			b.change(func(c *registry.Cutover) { c.Followed.AddGap(gap) })
-			l.says(b.roster(), "has yet to store its snapshot")
+			l.says(b.settledRoster(), "has yet to store its snapshot")
 			b.Recs[3].Value = []byte("repaired")
 			b.Snapshot(3, 4)
 			b.handOver()
-			l.says(b.roster(), "is serving")
+			l.says(b.settledRoster(), "is serving")
 			h.serves("repaired")
 		})
 	}
@@ -258,7 +260,7 @@ func TestStandbyCompacts(t *testing.T) {
 		b.Write("owner")
 		b.Flush()
 		b.handOver()
-		l.says(b.roster(), "is serving")
+		l.says(b.settledRoster(), "is serving")
 		h.serves("owner@7")
 		_, err := h.node.API().KV().Range(l.Context(), &pb.RangeRequest{Key: []byte("a"), Revision: 4})
 		l.says(err, rpctypes.ErrCompacted.Error())
@@ -302,14 +304,14 @@ func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 		late, release := b.command("node", "n"), make(chan struct{})
 		late.store = fault.New(b.Store, fault.If(fault.Ops("snapshots/", "get"), fault.Hold(release)))
 		node := l.start(late)
-		l.says(b.roster(), "is loading")
+		l.says(b.settledRoster(), "is loading")
 		testutil.Equal(l, "a cluster or a registration", b.inUse(), false)
 
 		b.change(func(c *registry.Cutover) { *c = c.Aborted() })
 		close(release)
 		b.settle()
 		for _, h := range []*host{elector, node} {
-			testutil.Equal(l, "the refusal of "+h.name, errors.Is(h.failure(), registry.ErrRevoked), true)
+			testutil.ErrorIs(l, "the start of "+h.name, h.failure(), registry.ErrRevoked)
 		}
 	})
 }
@@ -320,7 +322,7 @@ func TestStandbyLeavesEtcdItsMetricsPort(t *testing.T) {
 		b := l.followed()
 		c := b.command("node", "n")
 		h := l.start(c)
-		l.says(b.roster(), "is ready")
+		l.says(b.settledRoster(), "is ready")
 		h.stop()
 
 		etcd, err := net.Listen("tcp", "127.0.0.1:0")
@@ -334,7 +336,7 @@ func TestStandbyLeavesEtcdItsMetricsPort(t *testing.T) {
 		l.start(c) // an attempt to listen would end it
 		l.must(etcd.Close())
 		away.Heal()
-		l.says(b.roster(), "is ready")
+		l.says(b.settledRoster(), "is ready")
 	})
 }
 
@@ -355,9 +357,9 @@ func TestStandbyFindsAnOldKeyring(t *testing.T) {
 		l.must(os.WriteFile(saved, old.Document().Bytes(), 0o600))
 
 		l.start(c)
-		l.says(b.roster(), "is failing: "+saved+" is not this bucket's keyring")
+		l.says(b.settledRoster(), "is failing: "+saved+" is not this bucket's keyring")
 		l.must(os.Remove(saved))
-		l.says(b.roster(), "is ready")
+		l.says(b.settledRoster(), "is ready")
 	})
 }
 
@@ -372,7 +374,7 @@ func TestStandbyRehearsesAdmission(t *testing.T) {
 		b.Put(registry.NodeKey("n"), registration)
 
 		l.start(b.command("node", "n"))
-		l.says(b.roster(), "is failing: node n is already running")
+		l.says(b.settledRoster(), "is failing: node n is already running")
 	})
 }
 
@@ -384,7 +386,7 @@ func TestExistingRefusesAMistypedPrefix(t *testing.T) {
 			c := b.command(role, "n")
 			c.existing = true
 			h := l.start(c) // a node creates its database
-			l.says(b.roster(), "is ready")
+			l.says(b.settledRoster(), "is ready")
 			h.stop()
 
 			c.store = memstore.New(time.Now)
@@ -401,7 +403,7 @@ func TestStartedNodeChecksItsCacheAgain(t *testing.T) {
 		following := b.Get(registry.ClusterKey)
 		h := l.start(b.command("bare-node", "n"))
 		b.handOver()
-		l.says(b.roster(), "is starting")
+		l.says(b.settledRoster(), "is starting")
 		b.Put(registry.ClusterKey, following)
 		b.settle()
 		if err := h.failure(); !errors.Is(err, node.ErrReload) || errors.Is(err, node.ErrDiskNeeded) {
@@ -417,14 +419,14 @@ func TestRestartedNodeReportsToTheCutover(t *testing.T) {
 		c := b.command("node", "second")
 		l.start(c).stop()
 		b.handOver()
-		testutil.Equal(l, "the number of serving nodes", b.roster().In(standby.Serving).Nodes(), 1)
+		testutil.Equal(l, "the number of serving nodes", b.settledRoster().In(standby.Serving).Nodes(), 1)
 		h := l.start(c)
-		testutil.Equal(l, "after the restart, the number of serving nodes", b.roster().In(standby.Serving).Nodes(), 2)
+		testutil.Equal(l, "after the restart, the number of serving nodes", b.settledRoster().In(standby.Serving).Nodes(), 2)
 
 		time.Sleep(20 * time.Minute)
 		h.stop()
 		l.start(c)
-		testutil.Equal(l, "after a much later restart, the number of reports", len(b.roster()), 0)
+		testutil.Equal(l, "after a much later restart, the number of reports", len(b.settledRoster()), 0)
 	})
 }
 

@@ -36,7 +36,7 @@ func TestForgottenEndpointIsNamed(t *testing.T) {
 			return err
 		}}
 		err := app.Run([]string{"netsyctl", "--into", c.into})
-		testutil.Equal(t, name+": keeps the error", errors.Is(err, c.failure), true)
+		testutil.ErrorIs(t, name, err, c.failure)
 		testutil.Equal(t, name+": names the endpoint", strings.Contains(err.Error(), "add ?endpoint="+endpoint), c.noted)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
@@ -28,20 +30,26 @@ func TestRestoreJumpFlags(t *testing.T) {
 	} {
 		args := append([]string{"restore", "--config", k.Config, "--to-revision", "9"}, strings.Fields(flags)...)
 		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != want.warns {
-			t.Errorf("%q:\n%s", flags, out)
+			t.Errorf("%q: want the warning that revisions don't jump: %t, got\n%s", flags, want.warns, out)
 		}
 		var r backupcmd.RestoreResult
 		into := filepath.Join(t.TempDir(), "into")
 		err := ctltest.RunJSON(t, &r, append(args, "--into-bucket", into, "-o", "json")...)
-		if err != nil || r.Revision != 9 || r.Epoch != 3 || r.JumpedTo < want.above || (r.JumpedTo > 0) != (want.above > 0) ||
-			r.Key != objectlog.SnapshotKey(max(r.JumpedTo, 9)) {
-			t.Errorf("%q: %+v, %v", flags, r, err)
+		if err != nil {
+			t.Fatalf("restore %s failed: %v", flags, err)
 		}
+		testutil.Equal(t, flags+": the revision", r.Revision, 9)
+		testutil.Equal(t, flags+": the epoch", r.Epoch, 3)
+		testutil.Equal(t, flags+": whether revisions jump", r.JumpedTo > 0, want.above > 0)
+		if r.JumpedTo < want.above {
+			t.Errorf("%s: jumped to revision %d, want at least %d", flags, r.JumpedTo, want.above)
+		}
+		testutil.Equal(t, flags+": the key", r.Key, objectlog.SnapshotKey(max(r.JumpedTo, 9)))
 		verifytest.CheckDir(t, into)
 	}
 	for _, flags := range []string{"--to-revision 9 --keep-revisions --bump-revision", "--to-revision 9 --above-revision -1", "--to-time 1700000000"} {
 		if _, err := ctltest.Run(t, append([]string{"restore", "--config", k.Config, "--dry-run"}, strings.Fields(flags)...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%q: %v", flags, err)
+			t.Errorf("%q: got the error %v, want exit status 2", flags, err)
 		}
 	}
 	if _, err := ctltest.Run(t, "restore", "--bump-revision", "1000000000", "--config", k.Config); err == nil || !strings.Contains(err.Error(), "takes no number") {
@@ -50,7 +58,7 @@ func TestRestoreJumpFlags(t *testing.T) {
 	for _, when := range []string{"10m ago", "now"} {
 		var r backupcmd.RestoreResult
 		if err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-time", when, "--dry-run", "-o", "json"); err != nil || r.Revision != 17 {
-			t.Errorf("%s: %+v, %v", when, r, err)
+			t.Errorf("restore --to-time %s: got %+v (error: %v), want revision 17", when, r, err)
 		}
 	}
 }

@@ -80,9 +80,18 @@ func TestRescue(t *testing.T) {
 		into := t.TempDir()
 		var r backupcmd.RescueResult
 		out, err := ctltest.RunStdout(t, append([]string{"rescue", "--into-dir", filepath.Join(into, "objects"), "-o", "json"}, from...)...)
-		if err = errors.Join(err, json.Unmarshal([]byte(out), &r)); err != nil ||
-			int64(r.Revision) != seen.Revision || r.NodeID != "node-1" || r.Keys != 2 || r.Leases != 1 || r.Users != 1 || r.Quotas != 1 || r.Missing == "" {
-			t.Fatalf("%v: %+v, %v", from, r, err)
+		if err = errors.Join(err, json.Unmarshal([]byte(out), &r)); err != nil {
+			t.Fatalf("rescue %v failed: %v", from, err)
+		}
+		of := fmt.Sprintf("rescue %v: ", from)
+		testutil.Equal(t, of+"the revision", int64(r.Revision), seen.Revision)
+		testutil.Equal(t, of+"the node", r.NodeID, "node-1")
+		testutil.Equal(t, of+"the number of keys", r.Keys, 2)
+		testutil.Equal(t, of+"the number of leases", r.Leases, 1)
+		testutil.Equal(t, of+"the number of users", r.Users, 1)
+		testutil.Equal(t, of+"the number of quotas", r.Quotas, 1)
+		if r.Missing == "" {
+			t.Errorf("%sthe result doesn't say what may be missing", of)
 		}
 		verifytest.CheckDir(t, filepath.Join(into, "objects"))
 		return into

@@ -14,7 +14,7 @@ func TestRestoreFromItsOwnFile(t *testing.T) {
 	ctltest.MustRun(t, "restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9", "--out", file)
 	var r backupcmd.RestoreResult
 	if err := ctltest.RunJSON(t, &r, "restore", "--bucket", file, "--into", home, "-o", "json"); err != nil || r.Revision != 9 {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("restore from a file: got %+v (error: %v), want revision 9", r, err)
 	}
 	ctltest.MustRun(t, "verify", "--bucket", file)
 	ctltest.MustRun(t, "verify", "--bucket", home)

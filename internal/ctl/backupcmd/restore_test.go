@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
@@ -28,7 +30,7 @@ func TestRestoreDryRun(t *testing.T) {
 	} {
 		var r backupcmd.RestoreResult
 		if err := ctltest.RunJSON(t, &r, "restore", "--dir", k.Dir, "--to-revision", "9", flag, value, "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
-			t.Errorf("%s: %+v, %v", flag, r, err)
+			t.Errorf("%s: got %+v (error: %v), want a dry run without a destination", flag, r, err)
 		}
 		if flag == "--into-config" {
 			value = filepath.Join(empty, "snapshots")
@@ -43,8 +45,11 @@ func TestRestoreCommand(t *testing.T) {
 	k := ctltest.NewBucket(t)
 	var r backupcmd.RestoreResult
 	into := filepath.Join(t.TempDir(), "into")
-	if err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into, "-o", "json"); err != nil || r.Revision != 14 || r.Next == nil || r.Next.Revision != 15 || r.Key != objectlog.SnapshotKey(14) {
-		t.Errorf("%v: %+v", err, r)
+	testutil.Must(t, ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into, "-o", "json"))
+	testutil.Equal(t, "the restored revision", r.Revision, 14)
+	testutil.Equal(t, "the snapshot's key", r.Key, objectlog.SnapshotKey(14))
+	if r.Next == nil || r.Next.Revision != 15 {
+		t.Errorf("the first write left out is %+v, want revision 15", r.Next)
 	}
 	verifytest.CheckDir(t, into)
 	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into); err == nil || !strings.Contains(err.Error(), "a snapshot at revision 14") {
@@ -56,23 +61,23 @@ func TestRestoreCommand(t *testing.T) {
 	second := filepath.Join(t.TempDir(), "second")
 	out, err := ctltest.RunStdout(t, "restore", "--dir", k.Dir, "--to-time", k.Fixture.Recs[15].CreatedAt.Format("2006-01-02T15:04:05Z07:00"), "--into-config", ctltest.ConfigOf(t, second))
 	if err != nil || !strings.Contains(out, "16 of epoch 4") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("restore --to-time (error: %v): want revision 16 of epoch 4 in\n%s", err, out)
 	}
 	verifytest.CheckDir(t, second)
 
 	path := filepath.Join(t.TempDir(), "state.netsy")
 	if out, err := ctltest.RunStdout(t, "restore", "--dir", k.Dir, "--to-revision", "17", "--into-file", path); err != nil || !strings.Contains(out, "left out       nothing") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("restore --into-file (error: %v): want nothing left out in\n%s", err, out)
 	}
 	if fi, err := os.Stat(path); err != nil || fi.Size() == 0 {
-		t.Errorf("%v", err)
+		t.Errorf("the restored file is missing or empty (error: %v)", err)
 	}
 	if left, _ := filepath.Glob(path + ".*"); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 	r = backupcmd.RestoreResult{}
 	if err := ctltest.RunJSON(t, &r, "restore", "--dir", k.Dir, "--to-revision", "9", "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
-		t.Errorf("%v: %+v", err, r)
+		t.Errorf("restore --dry-run (error: %v): got %+v, want a dry run without a destination", err, r)
 	}
 	for says, args := range map[string][]string{
 		"is too far back: you can go back as far as revision 5": {"--to-revision", "3", "--dry-run"},
@@ -125,8 +130,15 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 			}
 			out, err := ctltest.RunStdout(t, args...)
 			warned := len(r.Warnings) == 1 && strings.Contains(r.Warnings[0], atRisk) && strings.Contains(out, r.Warnings[0]) && !strings.Contains(out, "left out       nothing")
-			if want := c.warn && atRisk != ""; err != nil || warned != want || !want && r.Warnings != nil {
-				t.Errorf("%s, %v: %q, %v\n%s", mode, c.to, r.Warnings, err, out)
+			if err != nil {
+				t.Errorf("%s, %v: restore failed: %v", mode, c.to, err)
+			}
+			wantWarning := c.warn && atRisk != ""
+			if wantWarning && !warned {
+				t.Errorf("%s, %v: got the warnings %q, want only %q, also in the text:\n%s", mode, c.to, r.Warnings, atRisk, out)
+			}
+			if !wantWarning && r.Warnings != nil {
+				t.Errorf("%s, %v: got the warnings %q, want none", mode, c.to, r.Warnings)
 			}
 		}
 	}

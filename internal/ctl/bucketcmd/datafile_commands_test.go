@@ -1,12 +1,13 @@
 package bucketcmd_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl"
@@ -27,14 +28,18 @@ func TestDatafileInspect(t *testing.T) {
 		for _, source := range [][]string{{"--config", k.Config}, {"--dir", k.Dir}} {
 			out, err := ctltest.RunStdout(t, append(append([]string{"datafile", "inspect"}, source...), "bucket:"+key)...)
 			if err != nil || strings.ReplaceAll(out, "bucket:"+key, filepath.Join(k.Dir, key)) != fromFile {
-				t.Errorf("%v: %v\n%s", source, err, out)
+				t.Errorf("inspect %v (error: %v): got\n%s\nwant the same as for the file:\n%s", source, err, out, fromFile)
 			}
 		}
 	}
 	var x bucketcmd.FileOutput
 	k.Damage(objectlog.ChunkKey(13))
-	if err := ctltest.RunJSON(t, &x, "datafile", "inspect", "-o", "json", filepath.Join(k.Dir, objectlog.ChunkKey(13))); ctl.ExitStatus(err) != ctltest.ExitFailed || x.Problem == "" || x.Records != 3 || x.CRC != "" {
-		t.Errorf("%v: %+v", err, x)
+	err := ctltest.RunJSON(t, &x, "datafile", "inspect", "-o", "json", filepath.Join(k.Dir, objectlog.ChunkKey(13)))
+	ctltest.WantExit(t, "inspect of a damaged chunk", err, ctltest.ExitFailed)
+	testutil.Equal(t, "the number of records", x.Records, 3)
+	testutil.Equal(t, "the checksum", x.CRC, "")
+	if x.Problem == "" {
+		t.Error("inspect names no problem of a damaged chunk")
 	}
 }
 
@@ -64,9 +69,13 @@ func TestDatafileStatuses(t *testing.T) {
 	}
 	var list []bucketcmd.VerdictRow
 	err := ctltest.RunJSON(t, &list, "datafile", "verify", "--dir", k.Dir, "-o", "json", good, in("cut"), "bucket:"+moved)
-	if ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Intact || list[1].Intact || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
-		t.Errorf("%v: %+v", err, list)
+	ctltest.WantExit(t, "datafile verify", err, ctltest.ExitFailed, "2 of 3 files")
+	if len(list) != 3 {
+		t.Fatalf("got the verdicts %+v, want three", list)
 	}
+	testutil.Equal(t, "whether the good file is intact", list[0].Intact, true)
+	testutil.Equal(t, "whether the cut file is intact", list[1].Intact, false)
+	testutil.Contains(t, "the moved chunk's problem", list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on")
 	if _, err := ctltest.RunStdout(t, "datafile", "verify", "bucket:"+moved); ctl.ExitStatus(err) != ctltest.ExitInconclusive || !strings.Contains(err.Error(), "which cluster?") {
 		t.Error(err)
 	}
@@ -98,8 +107,13 @@ func TestDatafileCat(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
-		if want := k.Fixture.Recs[12+i]; r.Revision != want.Revision || *r.Key != string(want.Key) || !bytes.Equal(r.ValueBytes, want.Value) || r.Deleted != want.Deleted || !r.CreatedAt.Equal(want.CreatedAt) {
-			t.Errorf("%s: want %+v", line, want)
+		want := k.Fixture.Recs[12+i]
+		testutil.Equal(t, line+": the revision", r.Revision, want.Revision)
+		testutil.Equal(t, line+": the key", *r.Key, string(want.Key))
+		testutil.Equal(t, line+": the value", string(r.ValueBytes), string(want.Value))
+		testutil.Equal(t, line+": deleted", r.Deleted, want.Deleted)
+		if !r.CreatedAt.Equal(want.CreatedAt) {
+			t.Errorf("%s: created at %v, want %v", line, r.CreatedAt, want.CreatedAt)
 		}
 	}
 	bin := chunkOf(t, record.Record{Revision: 5, Epoch: 9, Key: []byte("\xff\x00"), Value: []byte("<\xfe"), Created: true, CreateRevision: 5, Version: 1},
@@ -111,17 +125,18 @@ func TestDatafileCat(t *testing.T) {
 		`"value_base64":"PMOpPg=`: {bin},
 	} {
 		if out, err := ctltest.RunStdout(t, append([]string{"datafile", "cat"}, args...)...); err != nil || !strings.Contains(out, want) || strings.Count(out, "\n") != 2 {
-			t.Errorf("%v: %v\n%s", args, err, out)
+			t.Errorf("cat %v (error: %v): want two lines and %q in\n%s", args, err, want, out)
 		}
 	}
-	if out, err := ctltest.RunStdout(t, "datafile", "cat", "--values", "none", "--key-prefix", "a/", bin); err != nil || strings.Contains(out, `"value_base64"`) || strings.Contains(out, `"value":`) || strings.Count(out, "\n") != 1 {
-		t.Errorf("%v\n%s", err, out)
-	}
+	out, err = ctltest.RunStdout(t, "datafile", "cat", "--values", "none", "--key-prefix", "a/", bin)
+	testutil.Must(t, err)
+	testutil.Lacks(t, "the output of --values none", out, `"value_base64"`, `"value":`)
+	testutil.Equal(t, "the number of records below a/", strings.Count(out, "\n"), 1)
 	// The records before the damage are printed.
 	b := k.Fixture.Get(objectlog.ChunkKey(13))
 	k.Write("cut", b[:len(b)-20])
 	if out, err := ctltest.RunStdout(t, "datafile", "cat", filepath.Join(k.Dir, "cut")); ctl.ExitStatus(err) != ctltest.ExitFailed || strings.Count(out, "\n") != 3 {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("cat of a cut file: got the error %v, want exit status 1 after three records:\n%s", err, out)
 	}
 	if _, err := ctltest.RunStdout(t, "datafile", "cat", "--values", "hex", bin); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
 		t.Error(err)
@@ -142,7 +157,7 @@ func TestDatafileDiff(t *testing.T) {
 	b := chunkOf(t, rec(5, "k", "1"), other)
 	c := chunkOf(t, rec(4, "j", "1"), rec(5, "k", "1"), rec(6, "l", "1"), rec(7, "m", "1"), rec(8, "n", "1"))
 	if out, err := ctltest.RunStdout(t, "datafile", "diff", a, same); err != nil || out != "the same\n" {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("diff of equal files (error: %v): got %q, want \"the same\"", err, out)
 	}
 	for want, files := range map[string][]string{
 		"~  6/0  \"l\"  key, value, lease\n-  7/0  \"m\"\n": {a, b},
@@ -163,13 +178,13 @@ func TestDatafileDiff(t *testing.T) {
 	var d bucketcmd.DiffOutput
 	err := ctltest.RunJSON(t, &d, "datafile", "diff", "--dir", k.Dir, "-o", "json", "bucket:"+objectlog.SnapshotKey(7), "bucket:"+objectlog.SnapshotKey(12))
 	if ctl.ExitStatus(err) != ctltest.ExitFailed || d.Total == 0 || d.Total != len(d.Differences) {
-		t.Errorf("%v: %+v", err, d)
+		t.Errorf("diff of two snapshots: got the error %v and %+v, want exit status 1 and every difference listed", err, d)
 	}
 	// A damaged file makes the comparison inconclusive.
 	k.Damage(objectlog.SnapshotKey(12))
 	for _, args := range [][]string{{a}, {a, b, c}, {a, a + "x"}, {a, filepath.Join(k.Dir, objectlog.SnapshotKey(12))}, {"--limit", "-1", a, b}} {
 		if out, err := ctltest.RunStdout(t, append([]string{"datafile", "diff"}, args...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive || out != "" {
-			t.Errorf("%v: %v\n%s", args, err, out)
+			t.Errorf("diff %v: got the error %v and the output %q, want exit status 2 and no output", args, err, out)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestWholeBody(t *testing.T) {
 	}{{3, nil}, {4, objectstore.ErrUnavailable}} {
 		_, err := io.ReadAll(&wholeBody{ReadCloser: io.NopCloser(strings.NewReader("abc")), key: "k", left: c.size})
 		if !errors.Is(err, c.want) {
-			t.Errorf("%d: %v", c.size, err)
+			t.Errorf("reading three bytes of %d: got the error %v, want %v", c.size, err, c.want)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestDiffering(t *testing.T) {
 		changed := r
 		change(&changed)
 		if got := fmt.Sprint(differing(&r, &changed)); got != "["+name+"]" {
-			t.Errorf("%s: %s", name, got)
+			t.Errorf("after a change of %s, the differing fields are %s, want only that one", name, got)
 		}
 	}
 }

@@ -78,10 +78,10 @@ func TestChainOfFaults(t *testing.T) {
 		}
 	}
 	if got := kinds(chainOf([]SlotRow{chunk(5, 6, 1)}, 1, 2, 0)); got != "freed 1-2, gap 3-4!, chunk 5-6" {
-		t.Error(got)
+		t.Errorf("got %q, want revisions 1-2 freed, and a gap before the chunk", got)
 	}
 	if got := chainOf(nil, 1, 12, 12); len(got) != 0 { // the snapshot that a cluster begins with
-		t.Errorf("%+v", got)
+		t.Errorf("got the slots %+v, want none before the first chunk", got)
 	}
 }
 

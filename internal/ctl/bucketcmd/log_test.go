@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
@@ -25,9 +27,10 @@ func TestLog(t *testing.T) {
 	whole := "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17"
 	for _, source := range [][]string{{"--config", k.Config}, {"--dir", k.Dir}} {
 		l = bucketcmd.LogOutput{}
-		if err := ctltest.RunJSON(t, &l, append([]string{"log", "-o", "json"}, source...)...); err != nil || kinds(l.Slots) != whole || l.Next != 0 || len(l.Snapshots) != 2 {
-			t.Errorf("%v: %s", err, kinds(l.Slots))
-		}
+		testutil.Must(t, ctltest.RunJSON(t, &l, append([]string{"log", "-o", "json"}, source...)...))
+		testutil.Equal(t, source[0]+": the log", kinds(l.Slots), whole)
+		testutil.Equal(t, source[0]+": the next page's revision", l.Next, 0)
+		testutil.Equal(t, source[0]+": the number of snapshots", len(l.Snapshots), 2)
 	}
 	// Paging yields the same slots at every page size.
 	for limit := 1; limit <= 7; limit++ {
@@ -36,7 +39,7 @@ func TestLog(t *testing.T) {
 		for from > 0 {
 			var p bucketcmd.LogOutput
 			if err := ctltest.RunJSON(t, &p, "log", "--dir", k.Dir, "-o", "json", "--limit", fmt.Sprint(limit), "--from", fmt.Sprint(from)); err != nil || len(p.Slots) == 0 || len(p.Slots) > limit+1 {
-				t.Fatalf("%v: %+v", err, p)
+				t.Fatalf("log --from %d (error: %v): got %+v, want 1 to %d slots", from, err, p, limit+1)
 			}
 			all, from = append(all, kinds(p.Slots)), p.Next
 		}
@@ -47,11 +50,11 @@ func TestLog(t *testing.T) {
 	// A page may begin in the middle of a chunk. The rest of that chunk is not reported as missing.
 	l = bucketcmd.LogOutput{}
 	if err := ctltest.RunJSON(t, &l, "log", "--dir", k.Dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
-		t.Errorf("%v: %s", err, kinds(l.Slots))
+		t.Errorf("log --from 10 (error: %v): got %s, want the three chunks from revision 12 on", err, kinds(l.Slots))
 	}
 	for _, args := range [][]string{{"--from", "0"}, {"--limit", "-1"}, {"--limit", "1000"}, {"more"}} {
 		if _, err := ctltest.RunStdout(t, append([]string{"log", "--dir", k.Dir}, args...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%v: %v", args, err)
+			t.Errorf("%q: got the error %v, want exit status 2", args, err)
 		}
 	}
 }
@@ -120,11 +123,11 @@ func TestLogTail(t *testing.T) {
 	}
 	for _, bad := range [][]string{{"--tail", "0"}, {"--tail", "1000"}, {"--tail", "1", "--from", "3"}, {"--tail", "1", "--limit", "3"}} {
 		if _, err := ctltest.RunStdout(t, append([]string{"log", "--dir", k.Dir}, bad...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%v: %v", bad, err)
+			t.Errorf("%q: got the error %v, want exit status 2", bad, err)
 		}
 	}
 	if out, err := ctltest.RunStdout(t, "log", "--dir", t.TempDir(), "--tail", "5"); err != nil || strings.Contains(out, "chunk") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("log of an empty bucket (error: %v): want no chunk in\n%s", err, out)
 	}
 }
 

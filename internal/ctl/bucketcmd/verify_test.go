@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
@@ -16,18 +18,18 @@ import (
 func TestVerify(t *testing.T) {
 	k := ctltest.NewBucket(t)
 	out, err := ctltest.RunStdout(t, "verify", "--config", k.Config)
-	if err != nil || ctl.ExitStatus(err) != 0 || !strings.Contains(out, "intact: 0 errors, 0 warnings") || !strings.Contains(out, "revision 17 of epoch 4") {
-		t.Errorf("%v:\n%s", err, out)
-	}
+	testutil.Must(t, err)
+	testutil.Contains(t, "the report", out, "intact: 0 errors, 0 warnings", "revision 17 of epoch 4")
 	k.Damage(objectlog.ChunkKey(13))
 	var r bucketcmd.VerifyOutput
 	err = ctltest.RunJSON(t, &r, "verify", "--dir", k.Dir, "-o", "json")
-	if ctl.ExitStatus(err) != 1 || r.Intact || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not intact: 2 errors") {
-		t.Errorf("%v: %+v", err, r)
-	}
-	if out, err = ctltest.RunStdout(t, "verify", "--config", k.Config); ctl.ExitStatus(err) != 1 || !strings.Contains(out, "error: damaged: "+objectlog.ChunkKey(13)) || !strings.Contains(out, "next: ") {
-		t.Errorf("%v:\n%s", err, out)
-	}
+	ctltest.WantExit(t, "verify of a damaged bucket", err, ctltest.ExitFailed, "not intact: 2 errors")
+	testutil.Equal(t, "whether the bucket is intact", r.Intact, false)
+	testutil.Equal(t, "the cluster id", r.ClusterID, "demo")
+	testutil.Equal(t, "the first finding's key", r.Findings[0].Key, objectlog.ChunkKey(13))
+	out, err = ctltest.RunStdout(t, "verify", "--config", k.Config)
+	ctltest.WantExit(t, "verify of a damaged bucket", err, ctltest.ExitFailed)
+	testutil.Contains(t, "the report", out, "error: damaged: "+objectlog.ChunkKey(13), "next: ")
 	for _, args := range [][]string{{}, {"--dir", k.Dir + "x"}, {"--config", k.Dir}, {"--config", k.Config, "--dir", k.Dir}, {"--dir", k.Dir, "more"}} {
 		if _, err := ctltest.RunStdout(t, append([]string{"verify"}, args...)...); ctl.ExitStatus(err) != 2 {
 			t.Errorf("%v: status %d, %v", args, ctl.ExitStatus(err), err)
@@ -52,6 +54,6 @@ func TestUnusableTempDirIsNamed(t *testing.T) {
 
 func TestVerifyOfNothing(t *testing.T) {
 	if out, err := ctltest.Run(t, "verify", "--bucket", t.TempDir()); err == nil || !strings.Contains(out, "nothing to verify") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("verify of an empty bucket: got the error %v, want a failure, and \"nothing to verify\" in\n%s", err, out)
 	}
 }

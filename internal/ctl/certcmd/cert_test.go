@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/ctl/certcmd"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -44,7 +46,7 @@ func TestCertificatesWork(t *testing.T) {
 		src, err := identity.Open(identity.Options{Files: identity.Files{CA: filepath.Join(dir, "ca.crt"),
 			Cert: filepath.Join(dir, tc.base+".crt"), Key: filepath.Join(dir, tc.base+".key")}})
 		if err != nil || src.Identity() != tc.want {
-			t.Errorf("%s: %v", tc.base, err)
+			t.Errorf("%s doesn't open with the identity %v (error: %v)", tc.base, tc.want, err)
 		}
 	}
 }
@@ -124,8 +126,12 @@ func TestInspect(t *testing.T) {
 	ctltest.MustRun(t, "cert", "inspect", filepath.Join(dir, "ca.crt"))
 	var list []certcmd.Details
 	out, err := ctltest.Run(t, "cert", "inspect", "-o", "json", "--ca", filepath.Join(other, "ca.crt"), cert)
-	if err == nil || json.Unmarshal([]byte(out), &list) != nil || len(list) != 1 || len(list[0].Problems) != 1 {
-		t.Errorf("with another CA: %v\n%s", err, out)
+	if err == nil {
+		t.Error("inspect accepts a certificate of another CA")
+	}
+	testutil.Must(t, json.Unmarshal([]byte(out), &list))
+	if len(list) != 1 || len(list[0].Problems) != 1 {
+		t.Errorf("with another CA: want one certificate with one problem, got\n%s", out)
 	}
 	if _, err := ctltest.Run(t, "cert", "inspect", filepath.Join(dir, "n.key")); err == nil || !strings.Contains(err.Error(), "holds no certificate") {
 		t.Errorf("a key: %v", err)
@@ -170,12 +176,12 @@ func TestCertUserNames(t *testing.T) {
 	for name, file := range map[string]string{"alice@example.com": "user-alice@example.com", "/../Team A": "user-%2F..%2FTeam%20A"} {
 		ctltest.MustRun(t, "cert", "user", "--dir", dir, "--force=Yes", "--validity", "024h", name)
 		if out := ctltest.MustRun(t, "cert", "inspect", "-o", "JSON", filepath.Join(dir, file+".crt")); !strings.Contains(out, `"user": "`+name+`"`) {
-			t.Errorf("%s: %s", name, out)
+			t.Errorf("want the user %q in\n%s", name, out)
 		}
 	}
 	for _, name := range []string{"", "alice\r", " alice", "\xff", strings.Repeat("a", 65)} {
 		if _, err := ctltest.Run(t, "cert", "user", "--dir", dir, name); err == nil || !strings.Contains(err.Error(), "a user's name must") {
-			t.Errorf("%q: %v", name, err)
+			t.Errorf("the user %q: got the error %v, want a refusal of the name", name, err)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestIssueWithForeignCA(t *testing.T) {
 			CA: root.CertFile, Cert: filepath.Join(dir, "n.crt"), Key: filepath.Join(dir, "n.key"),
 		}})
 		if err != nil || src.Identity().String() != "netsy://prod/peer/n" {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: the certificate doesn't open as netsy://prod/peer/n (error: %v)", name, err)
 		}
 		ctltest.MustRun(t, append(append([]string{"cert", "user", "--dir", dir}, ca...), "joe")...) // needs no cluster
 	}

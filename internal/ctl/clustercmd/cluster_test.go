@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/clustercmd"
@@ -29,9 +31,22 @@ func TestClusterShow(t *testing.T) {
 	l.Must(err)
 	var s clusterview.View
 	l.Must(json.Unmarshal([]byte(out), &s))
-	if s.Epoch != 4 || len(s.Nodes) != 3 || !s.Nodes[0].Primary || s.Nodes[1].Primary || !s.Nodes[1].Voter || s.Nodes[2].MemberID == 0 ||
-		s.Elector.LeaderID != "e1" || s.ObjectLog.Revision != 1 || s.ObjectLog.Written == nil || s.Durability.Promises != 2 || len(s.Problems) != 0 {
-		t.Errorf("%+v", s)
+	if len(s.Nodes) != 3 {
+		t.Fatalf("got the nodes %+v, want three", s.Nodes)
+	}
+	testutil.Equal(t, "the epoch", s.Epoch, 4)
+	testutil.Equal(t, "whether n1 is the Primary", s.Nodes[0].Primary, true)
+	testutil.Equal(t, "whether n2 is the Primary", s.Nodes[1].Primary, false)
+	testutil.Equal(t, "whether n2 is a voter", s.Nodes[1].Voter, true)
+	testutil.Equal(t, "whether n3 has a member id", s.Nodes[2].MemberID != 0, true)
+	testutil.Equal(t, "the leading elector", s.Elector.LeaderID, "e1")
+	testutil.Equal(t, "the object log's revision", s.ObjectLog.Revision, 1)
+	testutil.Equal(t, "the number of promises that an election needs", s.Durability.Promises, 2)
+	if s.ObjectLog.Written == nil {
+		t.Error("the object log has no time of its last write")
+	}
+	if len(s.Problems) != 0 {
+		t.Errorf("got the problems %v, want none", s.Problems)
 	}
 
 	// Wipe a node, whose previous incarnation remains a voter, and release the elector's lock.
@@ -74,8 +89,14 @@ func TestClusterRecover(t *testing.T) {
 	out, err = l.Run("lab\n", "recover", "--accept-data-loss")
 	l.Wants(out, err, "", "Done: epoch 5")
 	c := l.Cluster()
-	if c.Epoch != 5 || !c.Primary.IsZero() || c.Durability.Mode != registry.ModeQuorum || c.Durability.Quorum != 0 || len(c.Durability.Voters) != 1 || c.Durability.Voters[0] != l.Nodes["n2"].Ref {
-		t.Errorf("%+v", c)
+	testutil.Equal(t, "the epoch", c.Epoch, 5)
+	testutil.Equal(t, "the mode", c.Durability.Mode, registry.ModeQuorum)
+	testutil.Equal(t, "the quorum", c.Durability.Quorum, 0)
+	if !c.Primary.IsZero() {
+		t.Errorf("the Primary is %v, want none", c.Primary)
+	}
+	if voters := c.Durability.Voters; len(voters) != 1 || voters[0] != l.Nodes["n2"].Ref {
+		t.Errorf("the voters are %v, want only n2", voters)
 	}
 	out, err = l.Run("", "recover", "--accept-data-loss", "--yes")
 	l.Wants(out, err, `nothing to recover: 1 voters answer and an election needs 1`)
@@ -87,11 +108,19 @@ func TestClusterRecoverJSON(t *testing.T) {
 	l.Must(err)
 	var got clustercmd.Loss
 	l.Must(json.Unmarshal([]byte(out), &got))
-	if !got.Needed || !got.Recovered || got.Epoch != 5 || got.Held.Revision != 1 || got.Held.On != "object log" || len(got.Nodes) != 3 || got.Nodes[0].Answers || got.Nodes[0].Error == "" {
-		t.Errorf("%+v", got)
+	testutil.Equal(t, "whether a recovery was needed", got.Needed, true)
+	testutil.Equal(t, "whether the cluster was recovered", got.Recovered, true)
+	testutil.Equal(t, "the epoch", got.Epoch, 5)
+	testutil.Equal(t, "the last revision that is held", got.Held.Revision, 1)
+	testutil.Equal(t, "the holder of that revision", got.Held.On, "object log")
+	if len(got.Nodes) != 3 {
+		t.Fatalf("got the nodes %+v, want three", got.Nodes)
+	}
+	if n1 := got.Nodes[0]; n1.Answers || n1.Error == "" {
+		t.Errorf("n1 is %+v, want an error and no answer", n1)
 	}
 	if c := l.Cluster(); c.Epoch != 5 || len(c.Durability.Voters) != 0 {
-		t.Errorf("%+v", c)
+		t.Errorf("cluster.json is %+v, want epoch 5 and no voters", c)
 	}
 }
 

@@ -35,7 +35,7 @@ func TestNodesAndMembers(t *testing.T) {
 	l.Must(err)
 	for _, command := range []string{"nodes", "members"} {
 		if out, err = l.RunWithConfig(command); ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(out, "n1") {
-			t.Errorf("%s: %v\n%s", command, err, out)
+			t.Errorf("%s: got the error %v, want exit status 1, and n1 in\n%s", command, err, out)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestQuotaRealCluster(t *testing.T) {
 	}
 	for _, args := range [][]string{{"tenant-a"}, {"--mb", "1"}, {"--mb", "-1", "tenant-a"}, {"--writes", "2000000000", "tenant-a"}} {
 		if _, err := quota("set", args...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%q: %v", args, err)
+			t.Errorf("%q: got the error %v, want exit status 2", args, err)
 		}
 	}
 	if _, err := quota("set", "--mb", "1", "nobody"); ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), "role name not found") {
@@ -72,7 +72,7 @@ func TestQuotaRealCluster(t *testing.T) {
 		{[]string{"--mb", "0", "--writes", "0", "tenant-a"}, []clusterview.RoleQuota{{Role: "tab\tbed", Writes: 5}}},
 	} {
 		if out, err := quota("set", step.args...); err != nil {
-			t.Fatal(out, err)
+			t.Fatalf("quota set %q failed: %v\n%s", step.args, err, out)
 		}
 		out, err := quota("list", "-o", "json")
 		var got []clusterview.RoleQuota
@@ -81,6 +81,6 @@ func TestQuotaRealCluster(t *testing.T) {
 		}
 	}
 	if out, err := quota("list"); err != nil || !strings.Contains(out, `tab\tbed  0          any  5`) {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("quota list (error: %v): want a row with the role's tab escaped in\n%s", err, out)
 	}
 }

@@ -75,7 +75,7 @@ func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store
 		t.Fatalf("without flags: %v\n%s", err, out)
 	}
 	if out, err := ctltest.RunOn(t, c, c, "cluster recover", "--from-nodes", "--yes"); err != nil || !strings.Contains(out, "Done") {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("recover --from-nodes (error: %v): want \"Done\" in\n%s", err, out)
 	}
 	ctltest.Eventually(t, ctx, "the key is served again", func() error {
 		r, err := ctltest.KV(t, c, 0).Range(ctx, &clientpb.RangeRequest{Key: []byte("k")})
@@ -97,7 +97,7 @@ func TestForeignCAIsRefused(t *testing.T) {
 	production, stranger := startLone(t, ctx, dir), startLone(t, ctx, t.TempDir())
 	for command, args := range map[string][]string{"cluster forget": {"node-1"}, "cluster recover": {"--accept-data-loss", "--yes"}} {
 		if _, err := ctltest.RunOn(t, production, stranger, command, args...); err == nil || !strings.Contains(err.Error(), "it runs") {
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s with another CA's certificate: got the error %v, want a refusal because the node runs", command, err)
 		}
 	}
 	if err := os.Symlink(filepath.Join(dir, "objects"), filepath.Join(second, "objects")); err != nil {

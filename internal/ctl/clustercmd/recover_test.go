@@ -100,18 +100,21 @@ func TestRecoverRealCluster(t *testing.T) {
 	}
 	ctltest.Eventually(t, ctx, "recovered", func() error { // the elector may become leader meanwhile
 		out, err := cluster("recover", "--accept-data-loss", "--yes")
-		if err == nil && !strings.Contains(out, "Done: epoch ") || err != nil && !strings.Contains(err.Error(), "changed concurrently") {
-			t.Fatalf("%v\n%s", err, out)
+		if err == nil && !strings.Contains(out, "Done: epoch ") {
+			t.Fatalf("recover succeeded without naming the new epoch:\n%s", out)
+		}
+		if err != nil && !strings.Contains(err.Error(), "changed concurrently") {
+			t.Fatalf("recover failed with %v, want success or a concurrent change:\n%s", err, out)
 		}
 		return err
 	})
 	s := <-done
 	if done <- s; s.err != nil {
-		t.Fatal(s.err)
+		t.Fatalf("the cluster didn't start after the recovery: %v", s.err)
 	}
 	got, err := ctltest.KV(t, s.c, 0).Range(ctx, &clientpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true})
 	if err != nil || got.Count != 20 {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("after the recovery, Range returned %v (error: %v), want a count of 20", got, err)
 	}
 	ctltest.Eventually(t, ctx, "the Primary has recorded that it is alone", func() error {
 		out, err := cluster("show")

@@ -68,24 +68,33 @@ func TestStepDownRealCluster(t *testing.T) {
 	out, err := askUntilFit("step-down", "-o", "json")
 	var r transfer.Result
 	if err := errors.Join(err, json.Unmarshal([]byte(out), &r)); err != nil {
-		t.Fatal(err, out)
+		t.Fatalf("step-down failed: %v\n%s", err, out)
 	}
-	if r.Before.Primary != before.Primary || !r.SteppedDown || !r.AsWished || r.After.Primary.NodeID == before.Primary.NodeID || r.After.Epoch != before.Epoch+1 || r.Revision < 2 || r.Seconds <= 0 {
-		t.Errorf("%s", out)
+	testutil.Equal(t, "the Primary before", r.Before.Primary, before.Primary)
+	testutil.Equal(t, "SteppedDown", r.SteppedDown, true)
+	testutil.Equal(t, "AsWished", r.AsWished, true)
+	testutil.Equal(t, "the epoch afterwards", r.After.Epoch, before.Epoch+1)
+	if r.After.Primary.NodeID == before.Primary.NodeID {
+		t.Errorf("%s is still the Primary, want another node", before.Primary.NodeID)
+	}
+	if r.Revision < 2 {
+		t.Errorf("the Primary stepped down at revision %d, want at least 2", r.Revision)
+	}
+	if r.Seconds <= 0 {
+		t.Errorf("the step-down took %v seconds, want more than 0", r.Seconds)
 	}
 	back := before.Primary.NodeID
 	quorum()
 	if out, err = askUntilFit("transfer", back); err != nil || !strings.Contains(out, back+"/") || !strings.Contains(out, "without a Primary") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("transfer (error: %v): want %s and the time without a Primary in\n%s", err, back, out)
 	}
 	after := quorum()
 	if after.Primary != before.Primary {
 		t.Errorf("the Primary is %s", after.Primary)
 	}
 	for node, says := range map[string]string{back: "is the Primary", "node-9": "is not a member"} {
-		if _, err := ask("transfer", node); ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v", node, err)
-		}
+		_, err := ask("transfer", node)
+		ctltest.WantExit(t, "transfer "+node, err, ctltest.ExitFailed, says)
 	}
 	if _, err := ask("transfer"); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
 		t.Error(err)
@@ -106,9 +115,10 @@ func TestStepDownOfOther(t *testing.T) {
 		s.Health, s.HealthReason = peerpb.Health_HEALTH_DEGRADED, "storage is unavailable"
 	})
 	for _, ask := range [][]string{{"step-down"}, {"transfer", "n2"}} {
-		if out, err := l.Run("", ask[0], ask[1:]...); !errors.Is(err, transfer.ErrUnfit) || ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), "n2 is degraded: storage is unavailable") || strings.Contains(out, "asking") {
-			t.Error(ask, err, out)
-		}
+		out, err := l.Run("", ask[0], ask[1:]...)
+		testutil.ErrorIs(t, ask[0], err, transfer.ErrUnfit)
+		ctltest.WantExit(t, ask[0], err, ctltest.ExitFailed, "n2 is degraded: storage is unavailable")
+		testutil.Lacks(t, "the output of "+ask[0], out, "asking")
 	}
 	l.Nodes["n2"].State.Health = peerpb.Health_HEALTH_HEALTHY
 	l.Nodes["n1"].Refusal = &peerpb.StepDownRefusal{Reason: peerpb.StepDownRefusal_REASON_NOT_PRIMARY, Primary: &peerpb.NodeRef{NodeId: "n3", Incarnation: "i-n3"}}
@@ -118,27 +128,26 @@ func TestStepDownOfOther(t *testing.T) {
 	// The Primary steps down and no node takes over. Then a node other than the requested one does.
 	l.Nodes["n1"].Refusal = nil
 	out, err := transferTimesOut(l, "n2", "it has stepped down at")
-	if !errors.Is(err, transfer.ErrNobody) || !strings.Contains(out, "none yet") {
-		t.Error(err, out)
-	}
+	testutil.ErrorIs(t, "a transfer that no node completes", err, transfer.ErrNobody)
+	testutil.Contains(t, "the output", out, "none yet")
 	l.Start("n3", 1, func(s *peerpb.NodeState) {
 		s.PrimaryState, s.ServedEpoch = peerpb.PrimaryState_PRIMARY_STATE_ACTIVE, 5
 	})
 	out, err = l.Run("", "transfer", "n2")
-	if !errors.Is(err, transfer.ErrAnother) || ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(out, "n3/i-n3, epoch 5") {
-		t.Error(err, out)
-	}
+	testutil.ErrorIs(t, "a transfer that another node wins", err, transfer.ErrAnother)
+	ctltest.WantExit(t, "a transfer that another node wins", err, ctltest.ExitFailed)
+	testutil.Contains(t, "the output", out, "n3/i-n3, epoch 5")
 	if out, err = l.Run("", "transfer", "n3"); err != nil {
-		t.Error(err, out)
+		t.Errorf("the transfer to the node that takes over failed: %v\n%s", err, out)
 	}
 	// A request may take effect even though its response is lost.
 	l.Nodes["n1"].Broken = true
 	if out, err = l.Run("", "transfer", "n3"); err != nil || !strings.Contains(out, "no clear answer") {
-		t.Error(err, out)
+		t.Errorf("a transfer whose response is lost: got the error %v, want none, and \"no clear answer\" in\n%s", err, out)
 	}
 	l.Nodes["n3"].State.ServedEpoch = 4
 	if out, err = transferTimesOut(l, "n3", "no clear answer"); !errors.Is(err, transfer.ErrUnknown) {
-		t.Error(err, out)
+		t.Errorf("a transfer with a lost response and no new Primary: got the error %v, want ErrUnknown\n%s", err, out)
 	}
 	if _, err = l.Run("", "step-down", "--timeout", "0s"); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
 		t.Error(err)

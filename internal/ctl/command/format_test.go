@@ -46,7 +46,7 @@ func TestYAMLRoundTrip(t *testing.T) {
 		}
 		var fromY, fromJ map[string][]string
 		if err := yaml.Unmarshal(y.Bytes(), &fromY); err != nil {
-			t.Fatalf("%v:\n%s", err, y.String())
+			t.Fatalf("the YAML doesn't parse: %v\n%s", err, y.String())
 		}
 		if err := json.Unmarshal(j.Bytes(), &fromJ); err != nil {
 			t.Fatal(err)
@@ -58,7 +58,7 @@ func TestYAMLRoundTrip(t *testing.T) {
 			}
 		}
 		if len(fromJ)+len(fromY) > 0 && !reflect.DeepEqual(fromY, fromJ) {
-			t.Fatalf("%q\n%q\n%s", fromY, fromJ, y.String())
+			t.Fatalf("the YAML decodes to %q, want %q, as the JSON does:\n%s", fromY, fromJ, y.String())
 		}
 	})
 }

@@ -2,10 +2,13 @@ package configcmd_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/ctl/configcmd"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
@@ -27,14 +30,18 @@ func TestConfigValidateReportsAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := ctltest.Run(t, "config", "validate", name)
-	if err == nil || err.Error() != name+": 3 problems" || strings.Count(out, "\n") != 3 ||
-		!strings.Contains(out, name+":2:17: cluster_id: must be a string") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	testutil.Equal(t, "the error", fmt.Sprint(err), name+": 3 problems")
+	testutil.Equal(t, "the number of lines", strings.Count(out, "\n"), 3)
+	testutil.Contains(t, "the output", out, name+":2:17: cluster_id: must be a string")
 	out, err = ctltest.Run(t, "config", "validate", "-o", "json", name)
 	var v configcmd.Validation
-	if err == nil || json.Unmarshal([]byte(out), &v) != nil || v.Valid || len(v.Problems) != 3 || v.Problems[2].Line != 2 {
-		t.Errorf("%v\n%s", err, out)
+	if err == nil {
+		t.Error("validate -o json accepts an invalid file")
+	}
+	testutil.Must(t, json.Unmarshal([]byte(out), &v))
+	testutil.Equal(t, "whether the file is valid", v.Valid, false)
+	if len(v.Problems) != 3 || v.Problems[2].Line != 2 {
+		t.Errorf("got the problems %+v, want three, the last in line 2", v.Problems)
 	}
 	if _, err := ctltest.Run(t, "config", "validate", "/none"); err == nil {
 		t.Error("a missing file is valid")
@@ -50,7 +57,7 @@ func TestConfigExplain(t *testing.T) {
 	}
 	for arg, says := range map[string]string{"snapshot.kep": `did you mean "snapshot.keep"?`, "qqqqqqqqqqqqq": "lists them all"} {
 		if _, err := ctltest.Run(t, "config", "explain", arg); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v", arg, err)
+			t.Errorf("explain %s: got the error %v, want %q in it", arg, err, says)
 		}
 	}
 }
@@ -61,6 +68,6 @@ func TestConfigSchema(t *testing.T) {
 		Required []string `json:"required"`
 	}
 	if err := json.Unmarshal([]byte(ctltest.MustRun(t, "config", "schema")), &s); err != nil || !strings.HasPrefix(s.Schema, "https://json-schema.org/") || strings.Join(s.Required, " ") != "cluster_id storage" {
-		t.Errorf("%+v, %v", s, err)
+		t.Errorf("got the schema %+v (error: %v), want a JSON Schema that requires cluster_id and storage", s, err)
 	}
 }

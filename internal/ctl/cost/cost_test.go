@@ -2,6 +2,7 @@ package cost
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -68,17 +69,23 @@ func TestScrape(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := Between(a, b)
-	if m.Requests["put"] != 2 || m.Requests["get"] != 4 || m.Requests["list"] != 2 || m.Bytes["put"] != 10 || m.Bytes["get"] != 10 || m.Restarted || m.Seconds <= 0 {
-		t.Errorf("%+v", m)
+	testutil.Equal(t, "the number of puts", m.Requests["put"], 2)
+	testutil.Equal(t, "the number of gets", m.Requests["get"], 4)
+	testutil.Equal(t, "the number of lists", m.Requests["list"], 2)
+	testutil.Equal(t, "the number of bytes put", m.Bytes["put"], 10)
+	testutil.Equal(t, "the number of bytes read", m.Bytes["get"], 10)
+	testutil.Equal(t, "Restarted", m.Restarted, false)
+	if m.Seconds <= 0 {
+		t.Errorf("the samples are %v seconds apart, want more than 0", m.Seconds)
 	}
 	if all := SinceStart(b); all.Requests["get"] != 6 || all.Seconds <= 0 {
-		t.Errorf("%+v", all)
+		t.Errorf("since the start: got %+v, want six gets and a positive duration", all)
 	}
 	other := httptest.NewServer(promhttp.HandlerFor(prometheus.NewRegistry(), promhttp.HandlerOpts{}))
 	defer other.Close()
 	for _, url := range []string{other.URL, srv.URL + "x://", "http://127.0.0.1:1/metrics"} {
 		if s, err := Scrape(t.Context(), url); err == nil {
-			t.Errorf("%s: %+v", url, s)
+			t.Errorf("scraping %s gave %+v, want an error", url, s)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -93,12 +100,14 @@ func TestBetweenRestarts(t *testing.T) {
 	at := time.Unix(1000, 0)
 	a := &Sample{Counts{map[string]float64{"get": 100}, nil, nil}, at, at.Add(-time.Hour)}
 	b := &Sample{Counts{map[string]float64{"get": 7}, map[string]float64{"get": 70}, nil}, at.Add(time.Minute), at.Add(30 * time.Second)}
-	if m := Between(a, b); !m.Restarted || m.Requests["get"] != 7 || m.Bytes["get"] != 70 || m.Seconds != 60 {
-		t.Errorf("%+v", m)
-	}
+	m := Between(a, b)
+	testutil.Equal(t, "Restarted", m.Restarted, true)
+	testutil.Equal(t, "the number of gets", m.Requests["get"], 7)
+	testutil.Equal(t, "the number of bytes read", m.Bytes["get"], 70)
+	testutil.Equal(t, "the number of seconds", m.Seconds, 60)
 	b.Started = a.Started
 	if m := Between(a, b); m.Restarted || m.Requests["get"] != 0 {
-		t.Errorf("%+v", m)
+		t.Errorf("with a counter that fell without a restart: got %+v, want no restart and no gets", m)
 	}
 }
 
@@ -121,16 +130,20 @@ func TestReckon(t *testing.T) {
 	total := 0.0
 	for _, o := range e.Operations {
 		w := want[o.Operation]
-		if o.Class != w.Class || !near(o.Measured, w.Measured) || !near(o.Month, w.Month) || !near(o.Cost, w.Cost) {
-			t.Errorf("%+v, want %+v", o, w)
-		}
+		testutil.Equal(t, fmt.Sprint(o.Operation, "'s class"), o.Class, w.Class)
+		wantNear(t, fmt.Sprint(o.Operation, "'s measured count"), o.Measured, w.Measured)
+		wantNear(t, fmt.Sprint(o.Operation, "'s monthly count"), o.Month, w.Month)
+		wantNear(t, fmt.Sprint(o.Operation, "'s cost"), o.Cost, w.Cost)
 		total += o.Cost
 	}
-	if len(e.Operations) != len(want) || !near(e.Requests, total) || !near(e.Storage, 3) || !near(e.ReadCost, 30) || !near(e.Total, total+33) || e.WrittenBytes != 99 {
-		t.Errorf("%+v", e)
-	}
+	testutil.Equal(t, "the number of operations", len(e.Operations), len(want))
+	testutil.Equal(t, "the number of written bytes", e.WrittenBytes, 99)
+	wantNear(t, "the cost of requests", e.Requests, total)
+	wantNear(t, "the cost of storage", e.Storage, 3)
+	wantNear(t, "the cost of reading", e.ReadCost, 30)
+	wantNear(t, "the total", e.Total, total+33)
 	if e := Project(nil, nil, p); len(e.Operations) != 0 || e.Total != 0 {
-		t.Errorf("%+v", e)
+		t.Errorf("without measurements: got %+v, want no operations and no cost", e)
 	}
 }
 
@@ -138,12 +151,13 @@ func near(a, b float64) bool { return math.Abs(a-b) < 1e-6*max(1, math.Abs(b)) }
 
 func TestPrices(t *testing.T) {
 	p, err := ParsePrices([]byte(`{"put_per_1000": 1, "read_gb": 0.09}`), Examples)
-	if err != nil || p.PutPer1000 != 1 || p.ReadGB != 0.09 || p.StorageGBMonth != Examples.StorageGBMonth {
-		t.Error(p, err)
-	}
+	testutil.Must(t, err)
+	testutil.Equal(t, "the price of puts", p.PutPer1000, 1)
+	testutil.Equal(t, "the price of reading", p.ReadGB, 0.09)
+	testutil.Equal(t, "the price of storage, which the file omits,", p.StorageGBMonth, Examples.StorageGBMonth)
 	for _, bad := range []string{`{"put": 1}`, `{"put_per_1000": -1}`, `[]`, `{"put_per_1000": "1"}`, `{} {}`, ``} {
 		if _, err := ParsePrices([]byte(bad), Examples); err == nil || !strings.Contains(err.Error(), "prices") {
-			t.Errorf("%s: %v", bad, err)
+			t.Errorf("parsing %q: got the error %v, want one about prices", bad, err)
 		}
 	}
 }
@@ -167,8 +181,11 @@ func TestList(t *testing.T) {
 	for _, s := range stored {
 		objects, bytes = objects-s.Objects, bytes-s.Bytes
 	}
-	if objects != 0 || bytes != 0 || stored[0].Kind != "chunks" || stored[0].Objects == 0 || stored[1].Objects == 0 {
-		t.Errorf("%d objects and %d bytes are missing: %+v", objects, bytes, stored)
+	testutil.Equal(t, "the number of objects in no kind", objects, 0)
+	testutil.Equal(t, "the number of bytes in no kind", bytes, 0)
+	testutil.Equal(t, "the first kind", stored[0].Kind, "chunks")
+	if stored[0].Objects == 0 || stored[1].Objects == 0 {
+		t.Errorf("got %+v, want objects of the first two kinds", stored)
 	}
 }
 
@@ -176,7 +193,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("# TYPE process_start_time_seconds gauge\nprocess_start_time_seconds 1\n# TYPE netsy_objectstore_operations_total counter\nnetsy_objectstore_operations_total{op=\"get\",result=\"ok\"} 3\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := Parse(strings.NewReader(string(b))); (s == nil) == (err == nil) {
-			t.Error(s, err)
+			t.Errorf("Parse returned %v and the error %v, want exactly one of them", s, err)
 		}
 	})
 }
@@ -194,10 +211,10 @@ func (keeper) Retained(_ context.Context, fn func(string, objectstore.Info)) err
 func TestRetained(t *testing.T) {
 	got, err := Retained(t.Context(), keeper{memstore.New(nil)})
 	if want := []Stored{{Kind: "old versions", Objects: 2, Bytes: 5}, {Kind: "soft-deleted", Objects: 1, Bytes: 1}}; err != nil || !slices.Equal(got, want) {
-		t.Error(got, err)
+		t.Errorf("retained: got %+v (error: %v), want %+v", got, err, want)
 	}
 	if got, err := Retained(t.Context(), memstore.New(nil)); got != nil || err != nil {
-		t.Error(got, err)
+		t.Errorf("a store without versions retains %+v (error: %v), want nothing", got, err)
 	}
 }
 
@@ -211,10 +228,17 @@ func TestForRestores(t *testing.T) {
 		return ForRestores(contents, Examples)
 	}
 	if got := kept(); got.Objects != 1 { // a tombstone; the cluster needs the rest
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v kept for restores, want one object", got)
 	}
 	b.Snapshot(12, 17)
 	if got := kept(); got.Objects != 5 || got.Cost <= 0 { // also snapshot 7, and the chunks 8, 9 and 12
 		t.Errorf("with a third snapshot: %+v", got)
+	}
+}
+
+func wantNear(t *testing.T, what string, got, want float64) {
+	t.Helper()
+	if !near(got, want) {
+		t.Errorf("%s is %v, want %v", what, got, want)
 	}
 }

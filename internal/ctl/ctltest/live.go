@@ -53,7 +53,7 @@ func Eventually(t *testing.T, ctx context.Context, what string, ask func() error
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
+			t.Fatalf("gave up waiting for %q: %v", what, err)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -151,7 +151,7 @@ func (l *LiveLab) Run(command string, args ...string) string {
 	l.T.Helper()
 	out, _, err := l.Try(command, args...)
 	if err != nil {
-		l.T.Fatalf("%s %q: %v\n%s", command, args, err, out)
+		l.T.Fatalf("netsyctl %s %q failed: %v\n%s", command, args, err, out)
 	}
 	return out
 }
@@ -161,7 +161,7 @@ func (l *LiveLab) JSON(into any, command string, args ...string) {
 	l.T.Helper()
 	out, _, err := l.Try(command, append([]string{"-o", "json"}, args...)...)
 	if err != nil || json.Unmarshal([]byte(out), into) != nil {
-		l.T.Fatalf("%s %q: %v\n%s", command, args, err, out)
+		l.T.Fatalf("netsyctl %s %q: got the error %v, want none, and JSON:\n%s", command, args, err, out)
 	}
 }
 

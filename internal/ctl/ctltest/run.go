@@ -8,10 +8,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"go.uber.org/goleak"
 
@@ -70,7 +73,7 @@ func RunJSON(t *testing.T, into any, args ...string) error {
 	t.Helper()
 	out, err := RunStdout(t, args...)
 	if jsonErr := json.Unmarshal([]byte(out), into); jsonErr != nil {
-		t.Fatalf("%v: %v, %v:\n%s", args, err, jsonErr, out)
+		t.Fatalf("netsyctl %v (error: %v) printed no valid JSON: %v\n%s", args, err, jsonErr, out)
 	}
 	return err
 }
@@ -98,4 +101,14 @@ func OrPanic[T any](v T, err error) T {
 func Exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
+}
+
+// WantExit fails the test unless err gives netsyctl this exit status, and its message contains each of says.
+// The argument what names the command.
+func WantExit(t *testing.T, what string, err error, status int, says ...string) {
+	t.Helper()
+	if got := ctl.ExitStatus(err); got != status {
+		t.Errorf("%s: got exit status %d (error: %v), want %d", what, got, err, status)
+	}
+	testutil.Contains(t, what+": the error", fmt.Sprint(err), says...)
 }

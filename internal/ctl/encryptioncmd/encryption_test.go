@@ -69,7 +69,7 @@ func TestKeysCommands(t *testing.T) {
 	var rotated encryptioncmd.KeysOutput
 	check(json.Unmarshal([]byte(ctltest.MustRun(t, line(recovery, "rotate", "-o", "json")...)), &rotated))
 	if active := rotated.Status.Key(keyring.KeyActive); active.ID.String() != rotated.Key || rotated.Key == dataID || active.Exposed {
-		t.Fatalf("%+v", rotated.Status)
+		t.Fatalf("after the rotation, the keyring is %+v, want the new key active and not exposed", rotated.Status)
 	}
 
 	history := buckettest.New(t)

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
 	"github.com/netsy-io/netsy/internal/history/newbucket"
@@ -26,17 +27,17 @@ func TestImportEtcd(t *testing.T) {
 		t.Errorf("a dry run left %v and said\n%s", ctltest.ObjectKeys(t, st), out)
 	}
 	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config); !strings.Contains(out, "the cluster starts at revision:     4") {
-		t.Error(out)
+		t.Errorf("want the cluster to start at revision 4, got\n%s", out)
 	}
 	if got := ctltest.ObjectKeys(t, st); len(got) != 1 || got[0] != key {
-		t.Errorf("%v", got)
+		t.Errorf("the bucket has %v, want only %s", got, key)
 	}
 	before, err := st.Stat(t.Context(), key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config); !strings.Contains(out, "already imported:") {
-		t.Error(out)
+		t.Errorf("want the second import to say \"already imported\", got\n%s", out)
 	}
 	if after, err := st.Stat(t.Context(), key); err != nil || after != before {
 		t.Errorf("%v became %v, %v", before, after, err)
@@ -92,7 +93,7 @@ func TestImportOfBadFiles(t *testing.T) {
 		t.Errorf("without a hash: %v", err)
 	}
 	if got := ctltest.ObjectKeys(t, st); len(got) != 0 {
-		t.Errorf("%v", got)
+		t.Errorf("the bucket has %v after failed imports, want nothing", got)
 	}
 	ctltest.MustRun(t, "import", "etcd", "--snapshot", bad, "--config", config, "--skip-hash-check")
 }
@@ -109,9 +110,11 @@ func TestExportEtcd(t *testing.T) {
 	if err := json.Unmarshal([]byte(text[strings.Index(text, "{"):]), &got); err != nil {
 		t.Fatal(err)
 	}
-	if got.Keys != 3 || got.ExportSummary.Revision != 5 || got.Base != 5 || got.Compacted != 1 || got.File != out {
-		t.Errorf("%+v", got)
-	}
+	testutil.Equal(t, "the number of keys", got.Keys, 3)
+	testutil.Equal(t, "the revision", got.ExportSummary.Revision, 5)
+	testutil.Equal(t, "the base", got.Base, 5)
+	testutil.Equal(t, "the compaction revision", got.Compacted, 1)
+	testutil.Equal(t, "the file", got.File, out)
 	if _, err := ctltest.Run(t, "export", "etcd", "--out", out, "--config", config); !errors.Is(err, os.ErrExist) {
 		t.Errorf("over a file: %v", err)
 	}
@@ -121,7 +124,7 @@ func TestExportEtcd(t *testing.T) {
 		}
 	}
 	if text := ctltest.MustRun(t, "export", "etcd", "--out", out+"3", "--config", config, "--to-revision", "3"); !strings.Contains(text, "etcd starts at revision:     3") {
-		t.Error(text)
+		t.Errorf("want etcd to start at revision 3, got\n%s", text)
 	}
 }
 
@@ -141,9 +144,7 @@ func TestImportFromWhere(t *testing.T) {
 		"--from https://old --user without-one": "NAME:PASSWORD",
 	} {
 		_, err := ctltest.Run(t, append([]string{"import", "etcd", "--config", config}, strings.Fields(args)...)...)
-		if err == nil || !strings.Contains(err.Error(), want) || ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%q: %v", args, err)
-		}
+		ctltest.WantExit(t, "import etcd "+args, err, ctltest.ExitInconclusive, want)
 	}
 }
 

@@ -2,11 +2,14 @@ package etcdcmd_test
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
@@ -33,14 +36,20 @@ func TestImportJumps(t *testing.T) {
 		config, st := ctltest.EmptyBucket(t)
 		args := append([]string{"import", "etcd", "--config", config, "--snapshot", c.file}, strings.Fields(c.flag)...)
 		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
-			t.Errorf("%+v:\n%s", c, out)
+			t.Errorf("the dry run's warning or jump is not as in %+v:\n%s", c, out)
 		}
 		var first, again etcdcmd.ImportResult
 		err := errors.Join(ctltest.RunJSON(t, &first, append(args, "-o", "json")...), ctltest.RunJSON(t, &again, append(args, "-o", "json")...))
-		if err != nil || (first.Start > 100_000) != c.jumps || ctltest.ObjectKeys(t, st)[0] != objectlog.SnapshotKey(first.Start) ||
-			again.Result != etcdimport.AlreadyImported || again.Start != first.Start {
-			t.Errorf("%+v: %+v, then %+v, %v", c, first, again, err)
+		name := fmt.Sprintf("%+v: ", c)
+		if err != nil {
+			t.Fatalf("%sthe import failed: %v", name, err)
 		}
+		if (first.Start > 100_000) != c.jumps {
+			t.Errorf("%sthe cluster starts at revision %d, want a jump: %t", name, first.Start, c.jumps)
+		}
+		testutil.Equal(t, name+"the first object", ctltest.ObjectKeys(t, st)[0], objectlog.SnapshotKey(first.Start))
+		testutil.Equal(t, name+"the second import's result", again.Result, etcdimport.AlreadyImported)
+		testutil.Equal(t, name+"the second import's start", again.Start, first.Start)
 		third := ctltest.EtcdFile(t, "a", "/registry/pods/default/db")
 		if _, err := ctltest.Run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, newbucket.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("%+v, then another file: %v", c, err)

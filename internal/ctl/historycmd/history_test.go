@@ -279,7 +279,7 @@ func TestDiffSincePin(t *testing.T) {
 		}
 	}
 	if out := ctltest.MustRun(t, "diff", "--config", k.Config, "--since", "before"); !strings.Contains(out, "between revision 6") {
-		t.Error(out)
+		t.Errorf("want the diff to begin at the pin's revision 6, got\n%s", out)
 	}
 }
 
@@ -293,7 +293,7 @@ func TestPastWrongUse(t *testing.T) {
 		{"undo", "/a", "--deletion", "5-4"}, {"undo", "/a", "--take-back", "4"}, {"undo", "--take-back", "4,3"}, {"undo", "--since", "now"},
 	} {
 		if _, err := ctltest.Run(t, slices.Concat(args[:1], []string{"--config", config}, args[1:])...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%q: %v", args, err)
+			t.Errorf("%q: got the error %v, want exit status 2", args, err)
 		}
 	}
 }

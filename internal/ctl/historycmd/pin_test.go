@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl"
@@ -50,7 +52,7 @@ func TestPins(t *testing.T) {
 	into := filepath.Join(t.TempDir(), "into")
 	err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-pin", "early", "--into-dir", into, "-o", "json")
 	if err != nil || r.Revision != 10 || int(r.Records) != len(k.Fixture.At(9, 10)) {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("restore --to-pin: got %+v (error: %v), want revision 10 with %d records", r, err, len(k.Fixture.At(9, 10)))
 	}
 	verifytest.CheckDir(t, into)
 
@@ -64,12 +66,12 @@ func TestPins(t *testing.T) {
 	pins("remove", "early")
 	for _, args := range [][]string{{"pin", "remove", "--config", k.Config, "early"}, {"restore", "--config", k.Config, "--dry-run", "--to-pin", "early"}} {
 		if _, err := ctltest.Run(t, args...); !errors.Is(err, bucket.ErrPinNotFound) {
-			t.Errorf("%v: %v", args, err)
+			t.Errorf("%v: got the error %v, want ErrPinNotFound", args, err)
 		}
 	}
 	for _, bad := range [][]string{{"../x"}, {"4711"}, {"now"}, {"--expires-in", "0s", "a"}, {"--expires-in", "99999d", "a"}, {"--at", "10m", "a"}, {}} {
 		if _, err := ctltest.Run(t, append([]string{"pin", "add", "--config", k.Config}, bad...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%v: %v", bad, err)
+			t.Errorf("%q: got the error %v, want exit status 2", bad, err)
 		}
 	}
 }
@@ -84,10 +86,10 @@ func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
 	k.Damage(out.Pins[0].Key)
 	k.Damage("chunks/0000000000000000009.netsy")
 	if out, err := ctltest.Run(t, "verify", "--config", k.Config); err == nil || !strings.Contains(out, "not intact: 2 errors") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("verify: got the error %v, want a failure, and two errors in\n%s", err, out)
 	}
 	if out, err := ctltest.Run(t, "verify", "--config", k.Config, "--recent"); err != nil || !strings.Contains(out, "intact: 0 errors, 0 warnings") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("verify --recent: got the error %v, want none, and an intact bucket in\n%s", err, out)
 	}
 	k.Damage("chunks/0000000000000000013.netsy")
 	if out, err := ctltest.Run(t, "verify", "--config", k.Config, "--recent"); err == nil {
@@ -114,13 +116,15 @@ func TestMomentsOfStatusCanBeRestored(t *testing.T) {
 	var status struct{ Reach clusterview.RestoreWindow }
 	_ = ctltest.RunJSON(t, &status, "status", "--config", k.Config, "-o", "json") // no node runs
 	reach := status.Reach
-	if reach.Oldest.Revision != 5 || len(reach.Snapshots) != 1 || reach.Snapshots[0].Revision != 7 || reach.Since.Revision != 12 {
-		t.Fatalf("%v", &reach)
+	testutil.Equal(t, "the oldest restorable revision", reach.Oldest.Revision, 5)
+	testutil.Equal(t, "the revision since which all can be restored", reach.Since.Revision, 12)
+	if len(reach.Snapshots) != 1 || reach.Snapshots[0].Revision != 7 {
+		t.Fatalf("the restorable snapshots are %v, want only that of revision 7", reach.Snapshots)
 	}
 	for _, m := range []clusterview.Moment{*reach.Oldest, reach.Snapshots[0], *reach.Since} {
 		var r backupcmd.RestoreResult
 		if err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-time", table.Time(m.Time), "--dry-run", "-o", "json"); err != nil || r.Revision < m.Revision {
-			t.Errorf("%v: %+v, %v", m, r, err)
+			t.Errorf("restoring the moment %v: got %+v (error: %v), want at least the moment's revision", m, r, err)
 		}
 	}
 }

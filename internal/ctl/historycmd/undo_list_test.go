@@ -13,6 +13,6 @@ func TestNewestAndLargest(t *testing.T) {
 		kept = append(kept, d.Keys)
 	}
 	if fmt.Sprint(kept) != "[1 900]" {
-		t.Error(kept)
+		t.Errorf("kept the deletions of %v keys, want the newest and the largest, [1 900]", kept)
 	}
 }

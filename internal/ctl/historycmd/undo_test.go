@@ -54,7 +54,7 @@ func TestUndoWithoutMoment(t *testing.T) {
 
 	var list historycmd.DeletionsOutput
 	if l.JSON(&list, "undo"); len(list.Deletions) != 1 || list.Deletions[0].Keys != 3 {
-		t.Fatalf("%+v", list)
+		t.Fatalf("undo lists %+v, want one deletion of three keys", list)
 	}
 	l.Write(shopKey, before[shopKey]) // simulate an interrupted undo
 	l.Says(l.Run("undo", "ns/shop", "--dry-run"), "2 to create", "1 unchanged", "back already")

@@ -34,16 +34,28 @@ func TestCost(t *testing.T) {
 	var x monitorcmd.CostOutput
 	out, err := l.RunWithConfig("cost", "--window", "1s", "--health-port", "0", "--metrics", srv.URL, "--metrics", strings.TrimPrefix(srv.URL, "http://"), "--metrics", "127.0.0.1:1", "-o", "json")
 	l.Must(errors.Join(err, json.Unmarshal([]byte(out), &x)))
-	if len(x.Processes) != 2 || x.Processes[0].Seconds < 1 || x.Processes[1].Error == "" || len(x.Operations) != 1 || x.Operations[0].Measured != 10 {
-		t.Errorf("%s", out)
+	if len(x.Processes) != 2 || len(x.Operations) != 1 {
+		t.Fatalf("want two processes and one operation in\n%s", out)
 	}
-	if o := x.Operations[0]; o.Month > 10*730*3600 || o.Month < 10*730*360 || o.Cost != o.Month/1000*0.005 || x.Total != x.Requests+x.Storage || x.Storage <= 0 {
-		t.Errorf("%s", out)
+	if x.Processes[0].Seconds < 1 {
+		t.Errorf("measured for %v seconds, want at least the window of 1", x.Processes[0].Seconds)
+	}
+	if x.Processes[1].Error == "" {
+		t.Error("the process that doesn't answer has no error")
+	}
+	testutil.Equal(t, "the number of measured requests", x.Operations[0].Measured, 10)
+	o := x.Operations[0]
+	if o.Month > 10*730*3600 || o.Month < 10*730*360 {
+		t.Errorf("got %v requests a month, want the rate of ten in 1 to 10 seconds", o.Month)
+	}
+	testutil.Equal(t, "the operation's cost", o.Cost, o.Month/1000*0.005)
+	testutil.Equal(t, "the total", x.Total, x.Requests+x.Storage)
+	if x.Storage <= 0 {
+		t.Errorf("storage costs %v, want more than 0", x.Storage)
 	}
 	out, err = l.RunWithConfig("cost", "--since-start", "--health-port", "0", "--metrics", srv.URL, "--price-put-per-1000", "0", "--price-storage-gb-month", "1000000")
-	if err != nil || !strings.Contains(out, "1 of 1 processes, each since its start") || !strings.Contains(out, "put            put        30 ") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	testutil.Must(t, err)
+	testutil.Contains(t, "the output of --since-start", out, "1 of 1 processes, each since its start", "put            put        30 ")
 }
 
 // Storage costs are estimated even if no process responds.
@@ -53,7 +65,7 @@ func TestCostOfBucket(t *testing.T) {
 	l.Must(err)
 	i := strings.Index(out, "STORED")
 	if !strings.Contains(out[:i], "no process answers") || strings.Count(out[:i], "left out") != 1 { // all are on one host
-		t.Errorf("%s", out)
+		t.Errorf("want \"no process answers\" and one host left out in\n%s", out)
 	}
 	varies := regexp.MustCompile(`(documents +\d+ +)\d+ B +\S+|(a month +)\S+`) // document sizes vary with their timestamps
 	ctltest.Golden(t, "cost_bucket.txt", varies.ReplaceAllString(out[i:], "${1}${2}SOME"))
@@ -61,7 +73,7 @@ func TestCostOfBucket(t *testing.T) {
 		{"--window", "1ms"}, {"--metrics", "ftp://x"}, {"--prices", l.Path("none.json")}, {"--prices", prices(t, `{"x": 1}`)}, {"--price-read-gb", "-1"}, {"argument"},
 	} {
 		if _, err := l.RunWithConfig(append([]string{"cost"}, bad...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
-			t.Errorf("%v: %v", bad, err)
+			t.Errorf("%q: got the error %v, want exit status 2", bad, err)
 		}
 	}
 }

@@ -66,12 +66,20 @@ func TestStatus(t *testing.T) {
 	var v clusterview.View
 	out, err = l.RunWithConfig(append([]string{"status", "-o", "json"}, l.TLSFlags()...)...)
 	l.Must(errors.Join(err, json.Unmarshal([]byte(out), &v)))
-	if !v.Asked || v.Unflushed == nil || *v.Unflushed != 7 || *v.OldestUnflushedSeconds != 12.345 || v.Nodes[0].State.Lag != 0 || v.Nodes[1].State.Lag != 3 || v.Nodes[2].State != nil || v.Nodes[2].Error == "" ||
-		v.Quota == nil || *v.Quota != (clusterview.Quota{InUse: 900 << 20, Limit: 1 << 30, Near: true}) {
-		t.Errorf("%s", out)
+	testutil.Equal(t, "whether the nodes were asked", v.Asked, true)
+	if v.Unflushed == nil || v.Quota == nil {
+		t.Fatalf("want the unflushed revisions and the quota in\n%s", out)
+	}
+	testutil.Equal(t, "the number of unflushed revisions", *v.Unflushed, 7)
+	testutil.Equal(t, "the age of the oldest unflushed revision", *v.OldestUnflushedSeconds, 12.345)
+	testutil.Equal(t, "the quota", *v.Quota, clusterview.Quota{InUse: 900 << 20, Limit: 1 << 30, Near: true})
+	testutil.Equal(t, "n1's lag", v.Nodes[0].State.Lag, 0)
+	testutil.Equal(t, "n2's lag", v.Nodes[1].State.Lag, 3)
+	if n3 := v.Nodes[2]; n3.State != nil || n3.Error == "" {
+		t.Errorf("n3 is %+v, want an error and no state", n3)
 	}
 	if out, err = l.RunWithConfig("status", "-o", "yaml"); err != nil || !strings.HasPrefix(out, "cluster_id: lab\n") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("status -o yaml (error: %v): want the cluster id first in\n%s", err, out)
 	}
 
 	// An incomplete or wrong certificate is an error. It must not make the nodes appear dead.
@@ -91,9 +99,9 @@ func TestStatusByContext(t *testing.T) {
 		"lab": {Config: l.Path("cluster.jsonc"), TLSCA: l.Path("ca.crt"), TLSCert: l.Path("admin-alice.crt"), TLSKey: l.Path("admin-alice.key")}}})
 	l.Must(err)
 	ctltest.WithContexts(t, string(b))
-	if out, err := ctltest.RunStdout(t, "status"); ctl.ExitStatus(err) != ctltest.ExitTrouble || !strings.Contains(out, "1 of 3 answer") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	out, err := ctltest.RunStdout(t, "status")
+	ctltest.WantExit(t, "status", err, ctltest.ExitTrouble)
+	testutil.Contains(t, "the status", out, "1 of 3 answer")
 }
 
 // Problems are reported with a next step and in the exit status. A node that can't serve writes is not shown as
@@ -107,14 +115,19 @@ func TestStatusOfTrouble(t *testing.T) {
 	out, err := l.RunWithConfig(append([]string{"status"}, l.TLSFlags()...)...)
 	if ctl.ExitStatus(err) != ctltest.ExitTrouble || !strings.Contains(out, "\nTROUBLE: n1: writes wait: the bucket is full. Next: ") ||
 		!regexp.MustCompile(`n1 +primary,voter +not ready .* writes wait: the bucket is full\n`).MatchString(out) {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("got the error %v, want exit status 3, and the full bucket as trouble and in n1's row:\n%s", err, out)
 	}
 	var v struct {
 		Findings []struct{ Level, What, Next string }
 	}
 	out, err = l.RunWithConfig(append([]string{"status", "-o", "json"}, l.TLSFlags()...)...)
-	if ctl.ExitStatus(err) != ctltest.ExitTrouble || json.Unmarshal([]byte(out), &v) != nil || len(v.Findings) == 0 || v.Findings[0].Level != "trouble" || v.Findings[0].Next == "" {
-		t.Errorf("%v\n%s", err, out)
+	ctltest.WantExit(t, "status -o json", err, ctltest.ExitTrouble)
+	testutil.Must(t, json.Unmarshal([]byte(out), &v))
+	if len(v.Findings) == 0 {
+		t.Fatalf("want a finding in\n%s", out)
+	}
+	if first := v.Findings[0]; first.Level != "trouble" || first.Next == "" {
+		t.Errorf("the first finding is %+v, want trouble with a next step", first)
 	}
 }
 
@@ -123,9 +136,8 @@ func TestStatusOfAnotherLife(t *testing.T) {
 	l := ctltest.NewLab(t)
 	l.Start("n2", 5, func(s *peerpb.NodeState) { s.Incarnation = "i-new" })
 	out, err := l.RunWithConfig(append([]string{"status"}, l.TLSFlags()...)...)
-	if ctl.ExitStatus(err) != ctltest.ExitTrouble || !strings.Contains(out, "incarnation i-new answers at its address") || !strings.Contains(out, "0 of 3 answer") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	ctltest.WantExit(t, "status", err, ctltest.ExitTrouble)
+	testutil.Contains(t, "the status", out, "incarnation i-new answers at its address", "0 of 3 answer")
 }
 
 func TestStatusOfDamage(t *testing.T) {
@@ -169,7 +181,7 @@ func TestStatusWatch(t *testing.T) {
 		done <- app.RunContext(ctx, []string{"netsyctl", "status", "--watch", "--interval", "100ms", "--config", l.Path("cluster.jsonc")})
 	}()
 	if s := <-seen; !strings.HasPrefix(s, "\x1b[H\x1b[J") || !strings.Contains(s, "n1/i-n1") {
-		t.Errorf("%q", s)
+		t.Errorf("the first frame is %q, want a cleared screen and the Primary n1", s)
 	}
 	l.Must(os.Rename(l.Path("objects/cluster.json"), l.Path("kept")))
 	for s := range seen {
@@ -235,9 +247,9 @@ func TestStatusRealCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := ctltest.RunStdout(t, append(args, "-o", "table")...)
-	if ctl.ExitStatus(err) != ctltest.ExitTrouble || !strings.Contains(out, "0 of ") || strings.Contains(out, "  healthy  ") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	ctltest.WantExit(t, "status", err, ctltest.ExitTrouble)
+	testutil.Contains(t, "the status", out, "0 of ")
+	testutil.Lacks(t, "the status", out, "  healthy  ")
 }
 
 // Clients of nodes that wait for an elector are blocked. A bucket without any node may be a typing error.
@@ -273,7 +285,7 @@ func TestStatusWatchWaitsForTheDirectory(t *testing.T) {
 		}
 	}()
 	if s := <-seen; !strings.Contains(s, target.ErrNoDirectory.Error()) {
-		t.Errorf("%q", s)
+		t.Errorf("the first frame is %q, want it to say that the directory is missing", s)
 	}
 	if err := os.Rename(l.Path("kept"), l.Path("objects")); err != nil {
 		t.Error(err)

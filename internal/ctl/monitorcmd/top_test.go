@@ -23,7 +23,7 @@ func TestTopWrongUse(t *testing.T) {
 	for _, args := range []string{"--interval 1ms", "--interval 1h", "--depth 0", "--depth 99", "--sort size", "--limit -1", "--count -1"} {
 		_, err := ctltest.Run(t, append([]string{"top"}, strings.Fields(args)...)...)
 		if flag, _, _ := strings.Cut(args, " "); ctl.ExitStatus(err) != 2 || !strings.Contains(err.Error(), flag) {
-			t.Errorf("%s: %v", args, err)
+			t.Errorf("top %s: got the error %v, want a usage error that names the flag", args, err)
 		}
 	}
 }
@@ -52,16 +52,18 @@ func TestTopRealCluster(t *testing.T) {
 	for len(r.Prefixes) < 2 && ctx.Err() == nil {
 		out, err := ctltest.RunOn(t, c, c, "top", "--interval", "200ms", "-o", "json")
 		if err != nil || json.Unmarshal([]byte(out), &r) != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("top: got the error %v, want none, and JSON:\n%s", err, out)
 		}
 	}
 	kinds := map[string]string{}
 	for _, p := range r.Prefixes {
 		kinds[p.Prefix] = p.Kind
 	}
-	if kind, ok := kinds["/app/jobs/"]; !ok || kind != "" || kinds["/registry/configmaps/"] != "configmaps" || r.Nodes != 2 {
-		t.Errorf("%+v", r)
+	if kind, ok := kinds["/app/jobs/"]; !ok || kind != "" {
+		t.Errorf("got the prefixes and kinds %q, want /app/jobs/ without a kind", kinds)
 	}
+	testutil.Equal(t, "the kind of /registry/configmaps/", kinds["/registry/configmaps/"], "configmaps")
+	testutil.Equal(t, "the number of nodes", r.Nodes, 2)
 	if size := r.Total.Bytes / r.Total.Puts; size < 999 || size > 1001 {
 		t.Errorf("a put has %g bytes", size)
 	}

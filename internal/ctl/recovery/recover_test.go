@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+
 	"go.uber.org/goleak"
 
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
@@ -89,23 +91,36 @@ func TestRecover(t *testing.T) {
 	b := newBed(t)
 	f := b.inspect(t)
 	if f.Decision.Verdict != findings.Needed || f.Held() != (record.Pos{Epoch: 4, Revision: 7}) || f.End.Last.Revision != 5 {
-		t.Fatalf("%+v", f)
+		t.Fatalf("the survey found %+v, want a needed recovery, revision 7 of epoch 4 held, and the log's end at 5", f)
 	}
-	if len(f.Nodes) != 3 || !errors.Is(f.Nodes[0].Err, errSilent) || f.Nodes[1].Answer == nil || f.Nodes[2].Answer != nil {
-		t.Fatalf("%+v", f.Nodes)
+	if len(f.Nodes) != 3 {
+		t.Fatalf("got the nodes %+v, want three", f.Nodes)
+	}
+	testutil.ErrorIs(t, "asking the first node", f.Nodes[0].Err, errSilent)
+	if f.Nodes[1].Answer == nil || f.Nodes[2].Answer != nil {
+		t.Fatalf("got the nodes %+v, want an answer from the second and none from the third", f.Nodes)
 	}
 	c, err := Recover(t.Context(), b.reg, f)
 	if err != nil {
 		t.Fatal(err)
 	}
 	now, err := b.reg.Cluster(t.Context())
-	if err != nil || now.WriteID != c.WriteID || now.Epoch != 5 || !now.Primary.IsZero() || now.ElectorTerm != f.Cluster.ElectorTerm ||
-		!now.Durability.Equal(registry.Durability{Mode: registry.ModeQuorum, Quorum: 0, Voters: []registry.NodeRef{ref(2, "1")}}) {
-		t.Errorf("%+v, %v", now, err)
+	testutil.Must(t, err)
+	testutil.Equal(t, "the write id", now.WriteID, c.WriteID)
+	testutil.Equal(t, "the epoch", now.Epoch, 5)
+	testutil.Equal(t, "the elector's term", now.ElectorTerm, f.Cluster.ElectorTerm)
+	if !now.Primary.IsZero() {
+		t.Errorf("the Primary is %v, want none", now.Primary)
 	}
-	if l := now.Loss; l.Node != ref(1, "1") || l.After != 7 || l.Until != 7+registry.MostAheadByQuorum || l.Epoch != 5 {
-		t.Errorf("the next Primary isn't told to jump: %+v", l)
+	survivorAlone := registry.Durability{Mode: registry.ModeQuorum, Quorum: 0, Voters: []registry.NodeRef{ref(2, "1")}}
+	if !now.Durability.Equal(survivorAlone) {
+		t.Errorf("the durability is %+v, want %+v", now.Durability, survivorAlone)
 	}
+	// The recorded loss tells the next Primary to jump.
+	testutil.Equal(t, "the lost node", now.Loss.Node, ref(1, "1"))
+	testutil.Equal(t, "the revision before the loss", now.Loss.After, 7)
+	testutil.Equal(t, "the last revision that may be lost", now.Loss.Until, 7+registry.MostAheadByQuorum)
+	testutil.Equal(t, "the epoch of the loss", now.Loss.Epoch, 5)
 	// The lost Primary can no longer update cluster.json.
 	if _, err := b.reg.UpdateAsPrimary(t.Context(), 4, ref(1, "1"), func(*registry.Cluster) error { return nil }); !errors.Is(err, registry.ErrDeposed) {
 		t.Errorf("the lost Primary: %v", err)
@@ -145,7 +160,7 @@ func TestRecoverWithoutALoneNodesDisk(t *testing.T) {
 	}
 	c, err := Recover(t.Context(), b.reg, b.inspect(t))
 	if err != nil || c.Durability.Alone() != nil || !slices.Equal(c.Durability.Voters, []registry.NodeRef{ref(2, "1")}) {
-		t.Errorf("%+v, %v", c.Durability, err)
+		t.Errorf("the durability is %+v (error: %v), want n2 as the only voter, and no node in local mode", c.Durability, err)
 	}
 	if l, ok := c.Durability.Missing(ref(2, "1"), record.Pos{Epoch: 4, Revision: 5}); !ok || l.Node != lost.Node {
 		t.Errorf("the next Primary isn't told: %+v", c.Durability)
@@ -158,7 +173,7 @@ func TestRecoverWithNobodyLeft(t *testing.T) {
 	b.states = nil
 	c, err := Recover(t.Context(), b.reg, b.inspect(t))
 	if err != nil || len(c.Durability.Voters) != 0 || c.Durability.Mode != registry.ModeObjectStorage {
-		t.Errorf("%+v, %v", c, err)
+		t.Errorf("cluster.json is %+v (error: %v), want object storage mode without voters", c, err)
 	}
 }
 
@@ -181,7 +196,7 @@ func TestRecoverRefuses(t *testing.T) {
 		change(b)
 		before, _ := b.reg.Cluster(t.Context())
 		if _, err := Recover(t.Context(), b.reg, b.inspect(t)); !errors.Is(err, ErrNotNeeded) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got the error %v, want ErrNotNeeded", name, err)
 		}
 		if now, _ := b.reg.Cluster(t.Context()); now.WriteID != before.WriteID {
 			t.Errorf("%s: wrote", name)
@@ -197,7 +212,7 @@ func TestRecoverAfterAChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Recover(t.Context(), b.reg, f); !errors.Is(err, registry.ErrConflict) {
-		t.Errorf("%v", err)
+		t.Errorf("got the error %v, want ErrConflict", err)
 	}
 }
 
@@ -205,7 +220,7 @@ func TestRecoverWithUnknownOutcome(t *testing.T) {
 	b := newBed(t)
 	b.store.Inject(fault.Once(fault.Puts(registry.ClusterKey), fault.Fail(objectstore.ErrUnknownOutcome)))
 	if _, err := Recover(t.Context(), b.reg, b.inspect(t)); !errors.Is(err, registry.ErrUnknownOutcome) {
-		t.Errorf("%v", err)
+		t.Errorf("got the error %v, want ErrUnknownOutcome", err)
 	}
 }
 
@@ -216,10 +231,10 @@ func TestAnswerFromWrongNode(t *testing.T) {
 	b.states["n3"] = &peerpb.NodeState{NodeId: "n3"}
 	f := b.inspect(t)
 	if f.Nodes[0].Err == nil || f.Nodes[2].Err == nil || f.Decision.Verdict != findings.Needed {
-		t.Errorf("%+v", f)
+		t.Errorf("the survey found %+v, want errors for the first and third node, and a needed recovery", f)
 	}
 	if !slices.Equal(f.Decision.Answering, []registry.NodeRef{ref(2, "1")}) {
-		t.Errorf("%+v", f.Decision)
+		t.Errorf("the decision is %+v, want only n2 as answering", f.Decision)
 	}
 }
 
@@ -228,7 +243,7 @@ func TestDamagedRegistration(t *testing.T) {
 	b := newBed(t)
 	b.bucket.Put(registry.NodeKey("n3"), []byte("{"))
 	if f := b.inspect(t); len(f.Problems) != 1 || len(f.Nodes) != 2 {
-		t.Errorf("%+v", f)
+		t.Errorf("the survey found %+v, want one problem and the two readable nodes", f)
 	}
 }
 

@@ -1,6 +1,7 @@
 package setupcmd_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,10 +38,15 @@ func TestContexts(t *testing.T) {
 		t.Error("--context isn't followed")
 	}
 	if out := ctltest.MustRun(t, "context", "use", "b"); out != "using b\n" {
-		t.Errorf("%q", out)
+		t.Errorf("context use printed %q, want \"using b\"", out)
 	}
-	if !isB(list()) || !isA(list("--context", "a")) || !isA(list("--config", a.Config)) || !isA(list("--dir", a.Dir)) {
-		t.Error("the current context isn't what is used last")
+	if err := list(); !isB(err) {
+		t.Errorf("without flags, the current context b wasn't used: %v", err)
+	}
+	for _, flags := range [][]string{{"--context", "a"}, {"--config", a.Config}, {"--dir", a.Dir}} {
+		if err := list(flags...); !isA(err) {
+			t.Errorf("%v didn't override the current context: %v", flags, err)
+		}
 	}
 	if out := ctltest.MustRun(t, "context", "list"); !strings.Contains(out, "*        b     "+b.Config+"  b.crt") || strings.Count(out, "*") != 1 {
 		t.Errorf("got\n%s", out)
@@ -63,9 +69,7 @@ func TestContexts(t *testing.T) {
 		`no context "x"`: {"--context", "x"}, "names no cluster file": {"--context", "none"},
 		"both name a cluster": {"--context", "a", "--config", b.Config}, "give one": {"--dir", a.Dir, "--context", "a"},
 	} {
-		if err := list(args...); ctl.ExitStatus(err) != ctltest.ExitInconclusive || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v: %v", args, err)
-		}
+		ctltest.WantExit(t, fmt.Sprint(args), list(args...), ctltest.ExitInconclusive, says)
 	}
 	if _, err := ctltest.Run(t, "context", "use", "x"); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
 		t.Error(err)

@@ -54,12 +54,12 @@ func TestDev(t *testing.T) {
 			t.Fatal(err)
 		}
 		if resp.Body.Close(); resp.StatusCode != http.StatusOK {
-			t.Errorf("%s: %s", page, resp.Status)
+			t.Errorf("%s answered %s, want 200", page, resp.Status)
 		}
 		set, err := exec.Command("sh", "-c", `. "$1" && printf '%s\n' "$NETSY_CONFIG" "$NETSY_TLS_CA" "$NETSY_TLS_CERT" "$NETSY_TLS_KEY"`, "sh", filepath.Join(dir, "env")).Output()
 		v := strings.Split(string(set), "\n")
 		if err != nil || len(v) != 5 {
-			t.Fatalf("%v: %q", err, set)
+			t.Fatalf("the script (error: %v) printed %q, want four lines", err, set)
 		}
 		if s := ctltest.MustRun(t, "status", "--config", v[0], "--tls-ca", v[1], "--tls-cert", v[2], "--tls-key", v[3]); !strings.Contains(s, "1 of 1 answer") {
 			t.Errorf("netsyctl status:\n%s", s)
@@ -69,7 +69,14 @@ func TestDev(t *testing.T) {
 	if !read {
 		t.Error("the demo read nothing, want the value that it wrote")
 	}
-	if err := <-ended; err != nil || complaints.Len() > 0 || page == "" || lines > 24 {
-		t.Errorf("%d lines, page %q, %v\n%s", lines, page, err, complaints.String())
+	if err := <-ended; err != nil {
+		t.Errorf("dev ended with the error %v, want none", err)
+	}
+	testutil.Equal(t, "stderr", complaints.String(), "")
+	if page == "" {
+		t.Error("dev printed no address of a status page")
+	}
+	if lines > 24 {
+		t.Errorf("dev printed %d lines, want at most 24", lines)
 	}
 }

@@ -122,6 +122,6 @@ func TestWrongCertificate(t *testing.T) {
 		req.Nodes = append(req.Nodes, registry.Node{NodeID: id, Incarnation: "i", PeerURLs: []string{"https://" + id + ":2381"}})
 	}
 	if r, err := Run(t.Context(), req); r != nil || !errors.Is(err, ErrDenied) {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("got %+v and the error %v, want no result and ErrDenied", r, err)
 	}
 }

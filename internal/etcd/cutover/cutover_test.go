@@ -44,7 +44,7 @@ func TestHangUp(t *testing.T) {
 				}
 				close(c.gone)
 			}
-			result := c.start()
+			result := c.startAndWait()
 			w.setDown(true)
 			<-result
 			testutil.Equal(w, "the store", w.serving(), want)
@@ -58,7 +58,7 @@ func TestLostTunnelNeedsTheOperatorsWord(t *testing.T) {
 			w.members[0].host, w.members[0].tunnelled = "localhost", true
 			c := w.command()
 			c.answers = answers
-			result := c.start()
+			result := c.startAndWait()
 			w.setDown(false)
 			c.cancel()
 			<-result
@@ -78,7 +78,7 @@ func TestHangUpConfirmsNoStop(t *testing.T) {
 			c.answers = false
 			close(c.gone)
 		}
-		result := c.start()
+		result := c.startAndWait()
 		w.setDown(false)
 		w.wantError(<-result, ErrAborted)
 		testutil.Equal(w, "the store", w.serving(), "etcd")
@@ -94,7 +94,7 @@ func TestNoHandOverAfterADisarm(t *testing.T) {
 			w.setDown(true)
 			store.Inject(fault.Fail(objectstore.ErrUnavailable))
 		}
-		result := c.start()
+		result := c.startAndWait()
 		w.setDown(false)
 		w.mu.Lock()
 		clear(w.alarms)
@@ -111,7 +111,7 @@ func TestNoHandOverAfterAChangeOfUsers(t *testing.T) {
 	inWorld(t, 1, false, func(w *world) {
 		c := w.command()
 		c.onCopied = func() { w.authRevision.Add(1) }
-		result := c.start()
+		result := c.startAndWait()
 		w.setDown(true)
 		w.wantText(<-result, "users or roles have changed")
 		testutil.Equal(w, "the state", w.document().Cutover.State, registry.CutoverAborted)
@@ -136,8 +136,8 @@ func (w *world) standBy(name string) *standby.Reporter {
 	return r
 }
 
-// report lets nodes report a state for the current attempt, and gives the command time to see it.
-func (w *world) report(state standby.State, nodes ...*standby.Reporter) {
+// reportAndWait lets nodes report a state for the current attempt, and gives the command time to see it.
+func (w *world) reportAndWait(state standby.State, nodes ...*standby.Reporter) {
 	for _, n := range nodes {
 		n.Update(func(r *standby.Report) { r.State, r.Fence = state, w.document().Cutover.Fence })
 	}
@@ -151,26 +151,26 @@ func TestWaitsForNodes(t *testing.T) {
 		c.Nodes = 2
 		c.onCopied = func() {}
 		a := w.standBy("a")
-		result := c.start()
+		result := c.startAndWait()
 		testutil.Equal(w, "with one node, the state", state(), registry.CutoverFollowing)
 
 		b := w.standBy("b")
 		time.Sleep(3 * time.Second)
-		w.report(standby.Ready, a)
+		w.reportAndWait(standby.Ready, a)
 		testutil.Equal(w, "before both have seen the attempt, the fence", w.fenced(), false)
-		w.report(standby.Ready, b)
+		w.reportAndWait(standby.Ready, b)
 		testutil.Equal(w, "the fence", w.fenced(), true)
 
-		w.report(standby.Failing, a, b)
+		w.reportAndWait(standby.Failing, a, b)
 		w.setDown(true)
 		time.Sleep(time.Second)
 		testutil.Equal(w, "without a node, the state", state(), registry.CutoverPending)
-		w.report(standby.Ready, a)
+		w.reportAndWait(standby.Ready, a)
 		testutil.Equal(w, "the state", state(), registry.CutoverDone)
 
-		w.report(standby.Serving, a)
+		w.reportAndWait(standby.Serving, a)
 		testutil.Equal(w, "while one node serves, the number of results", len(result), 0)
-		w.report(standby.Serving, b)
+		w.reportAndWait(standby.Serving, b)
 		w.wantError(<-result, nil)
 	})
 }
@@ -179,8 +179,8 @@ func TestAbortEndsTheWaitForServingNodes(t *testing.T) {
 	inWorld(t, 1, true, func(w *world) {
 		c, a := w.command(), w.standBy("a")
 		c.Nodes = 1
-		result := c.start()
-		w.report(standby.Ready, a)
+		result := c.startAndWait()
+		w.reportAndWait(standby.Ready, a)
 		w.setDown(false)
 		w.wantError(w.command().abortAll(), nil)
 		w.wantError(<-result, registry.ErrRevoked)
@@ -192,10 +192,10 @@ func TestNodeFails(t *testing.T) {
 		inWorld(t, 1, true, func(w *world) {
 			c, a := w.command(), w.standBy("a")
 			c.Nodes = 1
-			fail := fault.Hook(func(*fault.Request) { w.report(standby.Failing, a) })
+			fail := fault.Hook(func(*fault.Request) { w.reportAndWait(standby.Failing, a) })
 			c.Store.(*fault.Store).Inject(fault.Once(fault.Puts("probe/handover"), fail))
-			result := c.start()
-			w.report(standby.Ready, a)
+			result := c.startAndWait()
+			w.reportAndWait(standby.Ready, a)
 			w.wantError(<-result, ErrAborted)
 			testutil.Equal(w, "etcd's quorum", w.hasQuorum(), true)
 		})
@@ -204,9 +204,9 @@ func TestNodeFails(t *testing.T) {
 		inWorld(t, 1, true, func(w *world) {
 			c, a := w.command(), w.standBy("a")
 			c.Nodes = 1
-			result := c.start()
-			w.report(standby.Ready, a)
-			w.report(standby.Failing, a)
+			result := c.startAndWait()
+			w.reportAndWait(standby.Ready, a)
+			w.reportAndWait(standby.Failing, a)
 			w.wantText(<-result, "0 of 1 nodes serve")
 			w.settleByAbort()
 		})

@@ -96,7 +96,9 @@ func TestAbortAfterAnyMishap(t *testing.T) {
 	atEachRequest(t, func(w *world, victim *command) {
 		if err := victim.cutOver(); err != nil && w.fenced() {
 			testutil.Equal(w, "MayBeFenced", victim.MayBeFenced(), true)
-			testutil.Equal(w, "the claim that the fence is lifted", errors.Is(err, ErrAborted), false)
+			if errors.Is(err, ErrAborted) {
+				w.Errorf("the error claims that the fence is lifted, but etcd is fenced: %v", err)
+			}
 		}
 		if w.document().Cutover.State == registry.CutoverRevoked {
 			testutil.Equal(w, "the presence of the hand-over's chunk", w.hasChunk(), false)
@@ -133,7 +135,9 @@ func TestMishapsOfAnAbort(t *testing.T) {
 						first.cancel()
 					}
 				}
-				testutil.Equal(w, "the cutover's success", first.cutOver() == nil, handedOver)
+				if err := first.cutOver(); (err == nil) != handedOver {
+					w.Errorf("the cutover returned %v, want success: %t", err, handedOver)
+				}
 				testutil.Equal(w, "the fence", w.fenced(), true)
 				w.setDown(false)
 				if victim.abortAll() == nil {

@@ -322,8 +322,8 @@ func (c *command) abortAll() error {
 	return err
 }
 
-// start runs the cutover until it has ended, or has waited for a while.
-func (c *command) start() <-chan error {
+// startAndWait starts the cutover, and gives it three seconds to end or to begin waiting.
+func (c *command) startAndWait() <-chan error {
 	result := make(chan error, 1)
 	go func() { result <- c.cutOver() }()
 	time.Sleep(3 * time.Second)

@@ -21,7 +21,7 @@ func TestOnlyTheWriterWrites(t *testing.T) {
 					doc := registry.Cutover{State: state, Followed: registry.Followed{Since: since, Writer: writer, Stopped: stopped}}
 					want := isOpen && !since.IsZero() && writer == "me" && stopped == ""
 					if err := checkWriter(doc, "me"); (err == nil) != want {
-						t.Errorf("%+v: %v", doc, err)
+						t.Errorf("checkWriter(%+v) returned %v, want success: %t", doc, err, want)
 					}
 				}
 			}
@@ -53,7 +53,7 @@ func TestWriterIsActive(t *testing.T) {
 	} {
 		c.report.Writer = "a"
 		if got := writerIsActive(c.report, c.writer, now.Sub(c.taken), DefaultInterval, now); got != c.holds {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: writerIsActive is %t, want %t", name, got, c.holds)
 		}
 	}
 }

@@ -94,9 +94,14 @@ func TestRefusedRevisions(t *testing.T) {
 	} {
 		s := twoKeys()
 		_, err := s.advance(&spoolEntry{Events: c.events})
-		if errors.As(err, new(*gapError)) != c.isGap || errors.Is(err, ErrDiverged) == c.isGap || s.revision != 2 || len(s.keys) != 2 {
-			t.Errorf("%s: %v, with %d keys at revision %d", name, err, len(s.keys), s.revision)
+		if errors.As(err, new(*gapError)) != c.isGap {
+			t.Errorf("%s: got the error %v, want a gap: %t", name, err, c.isGap)
 		}
+		if errors.Is(err, ErrDiverged) == c.isGap {
+			t.Errorf("%s: got the error %v, want ErrDiverged: %t", name, err, !c.isGap)
+		}
+		testutil.Equal(t, name+": the revision afterwards", s.revision, 2)
+		testutil.Equal(t, name+": the number of keys afterwards", len(s.keys), 2)
 	}
 }
 
@@ -106,7 +111,7 @@ func TestLastRevisionRepeats(t *testing.T) {
 	}
 	for _, e := range (events{del("b", 2), del("c", 2), put("a", 1, 2, 2, 0), put("b", 1, 2, 2, 0), withValue(put("b", 2, 2, 1, 0), 1)}) {
 		if err := twoKeys().checkRepeats(events{e}); !errors.Is(err, ErrDiverged) {
-			t.Errorf("%v: %v", e, err)
+			t.Errorf("repeating %v: got the error %v, want ErrDiverged", e, err)
 		}
 	}
 }
@@ -124,7 +129,7 @@ func TestDescends(t *testing.T) {
 		for mod := create; mod <= 4; mod++ {
 			kv := stateOf(put("a", create, mod, 1+min(mod-create, 1), 0).Kv)
 			if err := s.checkDescends(kv, []byte("a"), nil); (err == nil) != slices.Contains(reachable, kv) {
-				t.Errorf("%+v: %v", kv, err)
+				t.Errorf("checkDescends(%+v) returned %v, want success only for %+v", kv, err, reachable)
 			}
 		}
 	}

@@ -167,8 +167,12 @@ func TestRevisionMustNotFall(t *testing.T) {
 		testutil.Must(c, c.log.checkSame(c.Context(), c.member.Conn))
 		c.etcd.revision.Store(1)
 		for _, err := range []error{c.log.checkSame(c.Context(), c.member.Conn), w.sync(c.Context())} {
-			testutil.Equal(c, "behind", errors.As(err, new(*behindError)), true)
-			testutil.Equal(c, "final", errors.Is(err, ErrDiverged), false)
+			if !errors.As(err, new(*behindError)) {
+				c.Errorf("got the error %v, want a behindError", err)
+			}
+			if errors.Is(err, ErrDiverged) {
+				c.Errorf("got the error %v, want one that isn't final, as ErrDiverged is", err)
+			}
 		}
 	})
 }
@@ -218,7 +222,7 @@ func TestAnotherWritersChunkIsNotOurs(t *testing.T) {
 		w := c.watch(c.TempDir())
 		c.etcd.create(0)
 		c.etcd.create(0)
-		testutil.Equal(c, "the need to reload", errors.Is(w.sync(c.Context()), errReload), true)
+		testutil.ErrorIs(c, "sync", w.sync(c.Context()), errReload)
 	})
 }
 
@@ -264,7 +268,9 @@ func TestWatchOutlastsABusyEtcd(t *testing.T) {
 			c.etcd.responses <- &pb.WatchResponse{Events: events{put("leased", 3, 3, 1, 7)}}
 			err := w.sync(c.Context())
 			after := fmt.Sprintf("after %d times %q, ", tc.times, tc.refusal)
-			testutil.Equal(c, after+"the watch has ended", err != nil, tc.ends)
+			if (err != nil) != tc.ends {
+				c.Errorf("%ssync returned %v, want an error that ends the watch: %t", after, err, tc.ends)
+			}
 			testutil.Equal(c, after+"the revision is stored", c.log.stored() == 3, !tc.ends)
 		})
 	}

@@ -56,7 +56,9 @@ func TestPatienceWithAnUnreachableServer(t *testing.T) {
 
 			began := time.Now()
 			_, err = Revision(t.Context(), c.Conn)
-			testutil.Equal(t, "the request fails", err != nil, true)
+			if err == nil {
+				t.Error("the request succeeded, want an error")
+			}
 			testutil.Equal(t, "the time until it gives up", time.Since(began).Round(time.Second), want)
 		})
 	}

@@ -98,7 +98,7 @@ func (c *concurrent) read() {
 			return
 		}
 		if err := c.check(r); err != nil {
-			c.t.Errorf("%s: %v", show(r), err)
+			c.t.Errorf("the response %s is wrong: %v", show(r), err)
 		}
 	}
 }

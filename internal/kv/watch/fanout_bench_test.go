@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // watchesPerStream matches the clients in test/bench.
@@ -46,7 +47,7 @@ func newFanOut(b *testing.B, n int, prefix func(i int) string) *fanOut {
 			b.Fatal(err)
 		}
 		if r, err := st.Recv(a.ctx); err != nil || !r.Created || r.Canceled {
-			b.Fatal(r, err)
+			b.Fatalf("got %v (error: %v), want a created watch", r, err)
 		}
 	}
 	return a

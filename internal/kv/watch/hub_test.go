@@ -334,8 +334,14 @@ func TestSkipTo(t *testing.T) {
 			s.Progress()
 			got = r.drain(s)
 			slices.Sort(got)
-			if compact < 4 && len(got) != 5 || got[0] != "-1@13" || !slices.Contains(got, "3@13 PUT a=end@13(12)") {
-				t.Errorf("got %q", got)
+			if compact < 4 && len(got) != 5 {
+				t.Errorf("compacted at %d: got the responses %q, want five", compact, got)
+			}
+			if got[0] != "-1@13" {
+				t.Errorf("got the responses %q, want the progress notification -1@13 first", got)
+			}
+			if want := "3@13 PUT a=end@13(12)"; !slices.Contains(got, want) {
+				t.Errorf("got the responses %q, want %q among them", got, want)
 			}
 		})
 	}

@@ -86,9 +86,11 @@ func checkNode(t *rapid.T, n *node) {
 	if n.reach.open != reach.open || !reach.open && n.reach.hi != reach.hi {
 		t.Fatalf("reach is %v, want %v", n.reach, reach)
 	}
-	if n.left != nil && n.left.group.span.compare(n.group.span) >= 0 ||
-		n.right != nil && n.right.group.span.compare(n.group.span) <= 0 {
-		t.Fatal("spans are out of order")
+	if n.left != nil && n.left.group.span.compare(n.group.span) >= 0 {
+		t.Fatalf("the left child's span %v is not before %v", n.left.group.span, n.group.span)
+	}
+	if n.right != nil && n.right.group.span.compare(n.group.span) <= 0 {
+		t.Fatalf("the right child's span %v is not after %v", n.right.group.span, n.group.span)
 	}
 }
 

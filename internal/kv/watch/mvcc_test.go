@@ -169,7 +169,7 @@ func write(t testing.TB, st *mvcc.Store, last record.Revision) {
 			_, ch, err = w.DeleteRange(&pb.DeleteRangeRequest{Key: key}, stamp)
 		}
 		if err != nil || ch == nil {
-			t.Fatal(ch, err)
+			t.Fatalf("the write returned %v (error: %v), want a change", ch, err)
 		}
 		recs = append(recs, ch.Records[0])
 	}

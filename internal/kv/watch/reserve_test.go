@@ -93,7 +93,7 @@ func testReserve(t *testing.T, target, next record.Revision, prevKV, force bool)
 		if got := r.drain(s); next > 0 {
 			cancelled := len(got) > 1 && got[1] == fmt.Sprintf("0@%d canceled compact=%d", now, floor)
 			if cancelled != (next < floor) {
-				t.Errorf("%s: %q", name, got)
+				t.Errorf("%s: got the responses %q, want a cancellation for compaction: %t", name, got, next < floor)
 			}
 		}
 		for start := record.Revision(0); start <= now+2; start++ {

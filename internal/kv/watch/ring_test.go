@@ -49,8 +49,14 @@ func checkRing(t *rapid.T, r *ring, all []revision, rev record.Revision) {
 			want = want[1:]
 		}
 		got := r.since(from, 7)
-		if len(got) != min(7, len(want)) || len(got) > 0 && got[0].rev != want[0].rev || !r.covers(from) {
-			t.Fatalf("since %d got %d revisions", from, len(got))
+		if len(got) != min(7, len(want)) {
+			t.Fatalf("since %d: got %d revisions, want %d", from, len(got), min(7, len(want)))
+		}
+		if len(got) > 0 && got[0].rev != want[0].rev {
+			t.Fatalf("since %d: the first revision is %d, want %d", from, got[0].rev, want[0].rev)
+		}
+		if !r.covers(from) {
+			t.Fatalf("the ring doesn't cover revision %d, and should", from)
 		}
 	}
 	if r.covers(r.from - 1) {
