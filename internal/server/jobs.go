@@ -72,11 +72,12 @@ func (proc *process) newJobMetrics(n *node.Node) *jobMetrics {
 	return j
 }
 
-// readCopy reads the copier's report when that is due. A node that runs a copier itself doesn't, because that copier exports its
-// own metrics.
+// readCopy reads the report of the second bucket's copier when that is due, if this node is Primary. It skips the read if this
+// process runs the copier, which exports its own metrics.
 func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
-	copies := j.proc.WithCompactor && j.proc.Cluster.Backup.Bucket != ""
-	if epoch == 0 || copies || time.Now().Before(j.copyDue) {
+	isPrimary := epoch != 0
+	runsCopier := j.proc.WithCompactor && j.proc.Cluster.Backup.Bucket != ""
+	if !isPrimary || runsCopier || time.Now().Before(j.copyDue) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
@@ -98,7 +99,7 @@ func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
 // update judges the jobs by a document that has just been read. While the bucket is unavailable,
 // the metrics keep their values.
 func (j *jobMetrics) update(doc *policy.Document, epoch record.Epoch) {
-	if epoch == 0 {
+	if epoch == 0 { // this node is not Primary
 		return
 	}
 	seen, now := &jobsSeen{epoch: epoch}, time.Now()
@@ -108,7 +109,8 @@ func (j *jobMetrics) update(doc *policy.Document, epoch record.Epoch) {
 			seen.add(jobAge, now.Sub(doc.LastPass.At).Seconds(), "compactor")
 		}
 	}
-	if expected := j.copy != nil || !doc.Awaited.Copy.IsZero(); expected && j.copyEpoch == epoch {
+	expectsCopy := j.copy != nil || !doc.Awaited.Copy.IsZero()
+	if expectsCopy && j.copyEpoch == epoch {
 		seen.addState("copy", j.copy.State(doc.Awaited.Copy, now))
 		if j.copy != nil {
 			seen.add(jobAge, j.copy.LagSeconds, "copy")

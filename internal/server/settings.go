@@ -207,7 +207,7 @@ type primaryDuties struct {
 func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
 	before := p.absent
 	p.absent = map[string]time.Time{}
-	if epoch == 0 {
+	if epoch == 0 { // this node is not Primary
 		return
 	}
 	members := p.node.ClusterState().GetMembers()
@@ -222,7 +222,9 @@ func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
 
 // mirror copies the record into cluster.json.
 func (p *primaryDuties) mirror(ctx context.Context, r policy.Record, epoch record.Epoch) error {
-	if epoch == 0 || (epoch == p.mirroredIn && r.Equal(p.mirrored)) {
+	isPrimary := epoch != 0
+	isMirrored := epoch == p.mirroredIn && r.Equal(p.mirrored)
+	if !isPrimary || isMirrored {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)

@@ -19,7 +19,7 @@ import (
 const outagePause = time.Second
 
 // Finish follows a hand-over, by this run or another. It lets the cluster begin, and waits until
-// the awaited nodes serve. It is idempotent, and outlasts an outage of the bucket.
+// c.Nodes nodes serve. It is idempotent, and outlasts an outage of the bucket.
 func (c *Cutover) Finish(ctx context.Context, p Plan) error {
 	if p.Begun {
 		return nil

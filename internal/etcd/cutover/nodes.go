@@ -107,7 +107,7 @@ func (c *Cutover) awaitNodes(ctx context.Context, under registry.Cutover) error 
 	return nil
 }
 
-// recheckNodes checks that this many of the awaited nodes would still start.
+// recheckNodes checks that this many standby nodes would still start. It checks nothing unless the operator has set c.Nodes.
 func (c *Cutover) recheckNodes(nodes int) error {
 	if c.Nodes == 0 {
 		return nil
@@ -115,7 +115,7 @@ func (c *Cutover) recheckNodes(nodes int) error {
 	return c.nodes.roster().In(standby.Ready, standby.Loading).CheckCluster(nodes, c.Encrypted)
 }
 
-// awaitServing waits until the awaited nodes serve.
+// awaitServing waits until c.Nodes nodes serve.
 func (c *Cutover) awaitServing(ctx context.Context) error {
 	c.Progress.Step("handed over; waiting until the nodes serve")
 	nodes := c.watchNodes(ctx)

@@ -134,7 +134,7 @@ func (im *Import) Complete(result *Result, isNew bool) {
 	}
 }
 
-// Options returns the options of the conversion.
+// Options returns the options for converting etcd's snapshot file to records, and for comparing that file with an earlier import.
 func (im *Import) Options() etcdsnap.Options {
 	return etcdsnap.Options{
 		Now: im.Now, KeepLeases: im.KeepLeases, Progress: func(n, of int64) { im.Progress.At("entries", n, of) },

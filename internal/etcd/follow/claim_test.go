@@ -64,7 +64,7 @@ func TestGaps(t *testing.T) {
 	for end := record.Revision(0); end < 1000; end += 10 {
 		for _, before := range []record.Revision{end + 3, end + 5} { // the first snapshot is never stored
 			history.AddGap(registry.Gap{After: end, Before: before})
-			if openGap(history, end) == nil || openGap(history, before-1) == nil || openGap(history, before) != nil {
+			if pendingGap(history, end) == nil || pendingGap(history, before-1) == nil || pendingGap(history, before) != nil {
 				t.Fatalf("the gap after %d: %v", end, history.Gaps)
 			}
 		}

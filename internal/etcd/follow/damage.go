@@ -84,7 +84,7 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 		return err
 	}
 	reached := f.Report().Revision
-	f.gap = openGap(history, s.revision)
+	f.gap = pendingGap(history, s.revision)
 	if isBroken || s.revision < reached {
 		f.apply(eventDamageFound)
 	}

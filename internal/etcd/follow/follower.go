@@ -281,10 +281,12 @@ func (f *Follower) maintenanceErr() error {
 	}
 }
 
-// openGap returns the gap that must be closed before a history that ends at the given revision can go on, or nil. A follower records a
-// gap in cluster.json before it uploads the gap's snapshot. If that follower was only paused, the snapshot may still arrive. So its
+// pendingGap returns nil if chunks may be appended to a history with the given end. Otherwise a snapshot of etcd is needed first: the
+// history is empty (end is 0), or a recorded gap reaches beyond its end.
+//
+// A follower records a gap in cluster.json before it uploads the gap's snapshot. If that follower was only paused, the snapshot may still arrive. So its
 // successor must not write chunks across the snapshot's revision, and needs a later snapshot instead.
-func openGap(history registry.Followed, end record.Revision) *gapError {
+func pendingGap(history registry.Followed, end record.Revision) *gapError {
 	if end == 0 {
 		return &gapError{}
 	}

@@ -77,7 +77,7 @@ func (c *Importer) catchUp(ctx context.Context) (err error) {
 				return err
 			}
 		}
-		if openGap(c.attempt.Followed, c.log.revision) != nil {
+		if pendingGap(c.attempt.Followed, c.log.revision) != nil {
 			return errors.New("the bucket needs a snapshot of etcd: let the follower catch up first")
 		}
 		err = c.log.withWatch(ctx, c.Etcd, c.Dir, func(w *watch) error { return w.sync(ctx) })

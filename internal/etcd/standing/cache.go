@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// cache is the data directory of a standby node.
+// cache is the data directory of a standby node. The node loads it before the cutover, only to start sooner afterwards.
 //
 // All revisions of a followed log have one epoch. If the bucket loses its last chunks, or returns to
 // an earlier state, the follower therefore writes other records at the same positions, and catchup
@@ -57,9 +57,11 @@ func (c *cache) update(ctx context.Context, from objectstore.Store, doc registry
 	return end, err
 }
 
+// tryUpdate does the work of update, and leaves a damaged database or a failed disk to that. It returns 0 if the bucket is not followed,
+// because there is then nothing to load before the hand-over.
 func (c *cache) tryUpdate(ctx context.Context, from objectstore.Store, doc registry.Cutover) (record.Revision, error) {
 	if c.isOpen() {
-		if err := c.discardUnlessHeld(ctx, from); err != nil {
+		if err := c.discardIfBucketLostFiles(ctx, from); err != nil {
 			return 0, err
 		}
 	}
@@ -147,7 +149,7 @@ func (c *cache) load(ctx context.Context, from objectstore.Store, snapshots *sna
 	} else {
 		c.restsOn = append(c.restsOn, loadedSnapshot(listed, tail))
 	}
-	if err := errors.Join(loadErr, c.discardUnlessHeld(ctx, from)); err != nil {
+	if err := errors.Join(loadErr, c.discardIfBucketLostFiles(ctx, from)); err != nil {
 		return err
 	}
 	if !c.isOpen() {
@@ -156,8 +158,8 @@ func (c *cache) load(ctx context.Context, from objectstore.Store, snapshots *sna
 	return nil
 }
 
-// discardUnlessHeld closes and deletes the cache unless the bucket holds all the files that it rests on.
-func (c *cache) discardUnlessHeld(ctx context.Context, from objectstore.Store) error {
+// discardIfBucketLostFiles closes and deletes the cache unless the bucket holds all the files that it rests on.
+func (c *cache) discardIfBucketLostFiles(ctx context.Context, from objectstore.Store) error {
 	for _, file := range c.restsOn {
 		switch isHeld, err := holds(ctx, from, file); {
 		case err != nil:

@@ -111,7 +111,8 @@ func (h *Hub) addRevisions(w *watcher, st *step, revs []revision) {
 	}
 }
 
-// readHistory is like h.read, for revisions that the ring lacks. It skips those whose outlines show no key of w.
+// readHistory is like h.read, for revisions that the ring lacks. It skips those whose outlines show no key of w. Its loop
+// ends when readRevisions fails, or has filled the batch and lowered st.to.
 func (h *Hub) readHistory(w *watcher, st *step) {
 	var previous *outline
 	for from, outlined := st.from, 0; from <= st.to && st.err == nil; {
@@ -131,10 +132,11 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 	}
 }
 
+// readRevisions adds w's events in [first, last] to the step's batch. A full batch lowers st.to, which ends the loop.
 func (h *Hub) readRevisions(w *watcher, st *step, first, last record.Revision) {
 	for first <= min(last, st.to) {
 		want := extent{w.span, st.withPrevious(w, first), first, last}
-		if want.prevKV != w.prevKV {
+		if want.prevKV != w.prevKV { // the compaction revision has no previous values, so it is read alone
 			want.to = first
 		}
 		revs, to, err := h.reads.get(h.ctx, want, stepBytes(st.limit)-st.batch.bytes)

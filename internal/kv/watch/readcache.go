@@ -101,8 +101,9 @@ func (x *cachedRead) sizeInMemory() (total eventsSize) {
 	return total
 }
 
-// get returns revisions with all events of want, up to the revision to, which is at least want.from. They may have
-// other keys too. A read of the history stops once it has more than limit bytes.
+// get returns the events of want in the revisions [want.from, to]. That is at least one revision, but may end before want.to, and the
+// caller then asks for the rest. The result may include keys outside want.span. A read of the history stops after the revision that
+// exceeds limit bytes.
 func (c *readCache) get(ctx context.Context, want extent, limit int) (revs []revision, to record.Revision, err error) {
 	f := c.claim(want)
 	if f.found {
@@ -261,7 +262,7 @@ func (c *readCache) hasAtMost(ctx context.Context, rev record.Revision, keys int
 	return err == nil
 }
 
-// read returns the events of e from the history, up to the revision to.
+// read returns the events of e in the revisions [e.from, to] from the history. It ends early after limit bytes.
 func (c *readCache) read(ctx context.Context, e extent, limit int) (revs []revision, to record.Revision, err error) {
 	events := c.history.BareEvents
 	if e.prevKV {

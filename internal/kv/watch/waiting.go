@@ -235,7 +235,7 @@ func (p pinnedMemory) blockingBytes(pins [numPools]int, wanted [numWaitQueues]in
 	return bytes
 }
 
-// largestHolder returns the address of the client that has most of the awaited memory.
+// largestHolder returns the address of the client that holds most of the memory for which other watches wait.
 func (h *Hub) largestHolder() (address string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -253,12 +253,12 @@ func (h *Hub) largestHolder() (address string) {
 	return address
 }
 
-// endStalled ends stalled streams that hold awaited memory, the longest stalled first, until there is enough.
+// endStalled ends stalled streams that hold memory for which other watches wait, the longest stalled first, until there is enough.
 func (h *Hub) endStalled() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wanted := h.wantedLocked()
-	for _, s := range h.stalledLocked() { // each failed stream releases its blocks
+	for _, s := range h.stalledLocked() { // fail releases a stream's blocks at once, so later streams are spared as soon as there is room
 		if h.pinned.blockingBytes(s.pins, wanted) > 0 {
 			s.fail(ErrStalled)
 		}
