@@ -72,7 +72,8 @@ func TestListingsNameTheirStartAndVersion(t *testing.T) {
 	var requests []string
 	s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
-		requests = append(requests, fmt.Sprint(r.Header["X-Ms-Version"], r.Header["X-Ms-Version"], query["startFrom"], query["marker"]))
+		//lint:ignore SA1008 azblob sends the header under this key, and a second spelling would send it twice
+		requests = append(requests, fmt.Sprint(r.Header["x-ms-version"], r.Header["X-Ms-Version"], query["startFrom"], query["marker"]))
 		if query.Has("marker") {
 			writeListing(w, "")
 			return
