@@ -86,7 +86,9 @@ func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
 	var b *clusterview.Backup
 	report, err := backup.ReadReport(ctx, j.proc.store)
 	if report != nil {
-		b, err = clusterview.BackupOf(ctx, j.proc.store, report, math.MaxInt64) // only the lag's age matters here
+		// MaxInt64 stands in for the log's end, so that BackupOf always looks for the oldest chunk that the copy lacks. That
+		// gives LagSeconds. LagRevisions is then meaningless, and is not used here.
+		b, err = clusterview.BackupOf(ctx, j.proc.store, report, math.MaxInt64)
 	}
 	switch {
 	case err == nil:

@@ -267,7 +267,7 @@ func (f *Follower) step(ctx context.Context) error {
 // recordStop writes the difference into cluster.json, after which no follower becomes the writer.
 func (f *Follower) recordStop(ctx context.Context) error {
 	err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.Stopped = f.difference.Error() })
-	f.writeReport(ctx) // the last one, whose copy of cluster.json must have the stop
+	f.writeReport(ctx) // a report has a copy from which a lost cluster.json is restored, and that copy must record the stop too
 	return err
 }
 
@@ -298,7 +298,8 @@ func pendingGap(history registry.Followed, end record.Revision) *gapError {
 	return nil
 }
 
-// verifyAndCopy continues the watch, or else begins one at the given member.
+// verifyAndCopy copies etcd's revisions until something fails. After a load, or if the watch has ended, it first checks that etcd has
+// the log's history. It uses member only if no running watch can continue the log.
 func (f *Follower) verifyAndCopy(ctx context.Context, member *remote.Endpoint) error {
 	if w := f.watch; w != nil && w.ended != nil {
 		f.o.Logger.Warn("the watch of etcd has ended", "event", logevent.EtcdFollowFailed,

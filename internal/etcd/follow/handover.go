@@ -41,11 +41,12 @@ type Importer struct {
 
 	attempt registry.Cutover
 	log     *log
-	auth    authVersion       // of users
+	auth    authVersion       // the version of etcd's users that this cutover last saw
 	users   map[string][]byte // by the keys of their records; nil while the bucket's are current
 }
 
-// Prepare implements cutover.Importer.
+// Prepare implements cutover.Importer. It catches up with etcd, and reads the users and the leases' TTLs, so that little is left
+// to do under the fence.
 func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) (err error) {
 	c.attempt = attempt
 	c.Progress.Step("taking over from the follower, while etcd keeps working")
@@ -112,7 +113,8 @@ func (c *Importer) refreshUsers(ctx context.Context) error {
 	return nil
 }
 
-// Copy implements cutover.Importer.
+// Copy implements cutover.Importer. It uploads the fenced etcd's last writes, and sets aside one more revision, with the leases
+// and any changed users.
 func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry.Handover, err error) {
 	if err := c.copyLastWrites(ctx, fenced); err != nil {
 		return h, err
@@ -125,6 +127,7 @@ func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry
 		return h, err
 	}
 	now := time.Now()
+	// The new cluster begins with this epoch, which is above the chunk's and no lower than the clock's.
 	h.Epoch = restore.Past{}.With(record.Pos{Epoch: handoverEpoch}).EpochAbove(now)
 	h.Key, err = c.storeOutsideLog(ctx, c.log.handoverRecords(ttls, c.users, now))
 	return h, err
@@ -182,8 +185,9 @@ func (s *state) handoverRecords(ttls map[int64]int64, users map[string][]byte, n
 	return c.records
 }
 
-// storeOutsideLog stores the hand-over's chunk under a temporary key. It enters the log only after the hand-over, because after an abort
-// etcd uses the same revision for its next write.
+// storeOutsideLog stores the hand-over's chunk under a temporary key, and returns that key. Cutover.Finish moves the chunk
+// into the log once cluster.json records the hand-over. Until then it must stay out: after an abort, etcd uses the same revision
+// for its next write.
 func (c *Importer) storeOutsideLog(ctx context.Context, records []record.Record) (key string, err error) {
 	if recordsSize(records) > limit.Revision {
 		return "", fmt.Errorf("etcd's users, and its leases without keys, exceed %s: cut over into an empty prefix", text.Size(limit.Revision))

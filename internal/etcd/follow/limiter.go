@@ -24,7 +24,7 @@ type snapshotLimiter struct {
 	full time.Time // when all that was spent has been earned again
 }
 
-// spend takes one snapshot from the bucket of tokens, unless fewer than keep would remain.
+// spend takes one snapshot from the bucket of tokens, unless that would leave fewer tokens than the caller wants to keep.
 func (l *snapshotLimiter) spend(now time.Time, keep int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -58,6 +58,8 @@ func (si *SnapshotImporter) Check(ctx context.Context, previous registry.Cutover
 	return si.withDraft(ctx, etcdimport.Rehearsed, func(*etcdsnap.File, *snapshot.Draft) error { return nil })
 }
 
+// checkPermissions tests the permissions that the cutover will need. If an earlier attempt has left a snapshot, that includes deleting,
+// which it tests on the key of revision 0, where no snapshot can be.
 func (si *SnapshotImporter) checkPermissions(ctx context.Context) error {
 	unused := objectlog.SnapshotKey(0)
 	keys := []string{unused}
@@ -101,7 +103,7 @@ func (si *SnapshotImporter) checkKey(ctx context.Context) error {
 	return err
 }
 
-// withDraft converts a new snapshot of etcd, and passes both forms to use.
+// withDraft converts a new snapshot of etcd, and calls the given function with etcd's file and with the result.
 func (si *SnapshotImporter) withDraft(ctx context.Context, outcome string, use func(*etcdsnap.File, *snapshot.Draft) error) error {
 	f, err := si.Etcd.Snapshot(ctx, si.Dir, func(n, of int64) { si.Progress.At("bytes of etcd's snapshot", n, of) })
 	if err != nil {
@@ -122,7 +124,7 @@ func (si *SnapshotImporter) withDraft(ctx context.Context, outcome string, use f
 	return errors.Join(use(f, d), d.Close())
 }
 
-// Prepare implements cutover.Importer.
+// Prepare implements cutover.Importer. It deletes what earlier attempts have left, and creates the settings and the keyring.
 func (si *SnapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) error {
 	if err := si.Bucket.DeleteClaims(ctx, si.leftovers, si.Progress); err != nil {
 		return err

@@ -36,7 +36,7 @@ func (f *Follower) verify(ctx context.Context, member *remote.Endpoint) error {
 	return nil
 }
 
-// beginWatch does nothing if there is a watch.
+// beginWatch starts a watch at the given member, unless one is running. It fails if the member is behind, or if the backlog is too long.
 func (f *Follower) beginWatch(ctx context.Context, member *remote.Endpoint, from record.Revision) error {
 	if f.watch != nil {
 		return nil

@@ -17,7 +17,7 @@ const syncPointGrace = time.Second
 type watch struct {
 	feed  *feed
 	log   *log            // nil until the feed's member is known to have its history
-	taken record.Revision // the feed has no earlier revision
+	taken record.Revision // the last revision taken from the feed, or at first its start; the feed won't deliver an earlier one
 	ended error           // why the feed has nothing more, once all that it had is stored
 }
 
@@ -25,7 +25,7 @@ func newWatch(member *remote.Endpoint, from record.Revision, o feedOptions) *wat
 	return &watch{feed: startFeed(member, from, o), taken: from}
 }
 
-// withWatch passes a new watch to use, and repeats that with another member after an outage.
+// withWatch calls the given function with a new watch. After an outage, it does so again with another member.
 func (l *log) withWatch(ctx context.Context, etcd *remote.Client, dir string, use func(*watch) error) error {
 	return etcd.Do(ctx, func(member *remote.Endpoint) error {
 		if err := l.checkSame(ctx, member.Conn); err != nil {

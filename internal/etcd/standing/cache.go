@@ -35,7 +35,7 @@ type cache struct {
 	wasOpened bool
 	store     *mvcc.Store          // nil while the directory is closed
 	source    registry.FollowedLog // what store is loaded from; zero if the bucket is not followed
-	newest    record.Revision      // the last snapshot by which store was compacted
+	newest    record.Revision      // the revision of the bucket's newest snapshot when store was last compacted
 
 	// restsOn are the files that the bucket must still hold. The last one ends at store's last
 	// revision. There are several only between a load and its check.
@@ -57,7 +57,7 @@ func (c *cache) update(ctx context.Context, from objectstore.Store, doc registry
 	return end, err
 }
 
-// tryUpdate does the work of update, and leaves a damaged database or a failed disk to that. It returns 0 if the bucket is not followed,
+// tryUpdate does the work of update, which then handles a damaged database or a failed disk. It returns 0 if the bucket is not followed,
 // because there is then nothing to load before the hand-over.
 func (c *cache) tryUpdate(ctx context.Context, from objectstore.Store, doc registry.Cutover) (record.Revision, error) {
 	if c.isOpen() {

@@ -34,7 +34,7 @@ func (d Disk) DropStaleCache(ctx context.Context, store objectstore.Store, doc r
 	return err
 }
 
-// keepIfCurrent is DropStaleCache. It also returns the last file of a cache that it has kept.
+// keepIfCurrent deletes a cache whose contents the bucket no longer holds. If it keeps the cache, it returns the last file loaded into it.
 func (d Disk) keepIfCurrent(ctx context.Context, store objectstore.Store, doc registry.Cutover) (none registry.LoadedFile, _ error) {
 	peeked, loaded := d.peekCache(ctx)
 	if loaded.Followed.IsZero() {

@@ -96,7 +96,7 @@ type process struct {
 
 	readable    objectstore.Store // the bucket with its keys; nil unless the last rehearsal has passed
 	storeProven bool
-	fence       uint64 // the attempt at the last rehearsal
+	fence       uint64 // the fence of the cutover's attempt during the last rehearsal; a new attempt needs a new rehearsal
 	worked      time.Time
 	sawNodes    bool   // an elector has found a node's report since the hand-over
 	announced   string // the last status line

@@ -101,8 +101,8 @@ func (x *cachedRead) sizeInMemory() (total eventsSize) {
 	return total
 }
 
-// get returns the events of want in the revisions [want.from, to]. That is at least one revision, but may end before want.to, and the
-// caller then asks for the rest. The result may include keys outside want.span. A read of the history stops after the revision that
+// get returns the events of want's first revisions, and the last revision that it has covered. It covers at least want.from. If it ends
+// before want.to, the caller asks again for the rest. The result may include keys outside want.span. A read of the history stops after the revision that
 // exceeds limit bytes.
 func (c *readCache) get(ctx context.Context, want extent, limit int) (revs []revision, to record.Revision, err error) {
 	f := c.claim(want)
