@@ -1,7 +1,8 @@
 // Package ctl assembles netsyctl. Each folder whose name ends in "cmd" has one group of commands,
 // and package command runs them. The other folders have what several groups need.
 //
-// The tests that run whole command lines are here, because they combine commands of all groups.
+// The tests here cover the whole program, or commands of several groups. Each group's own tests are in its folder, and use package
+// ctltest.
 package ctl
 
 import (
