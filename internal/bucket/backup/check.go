@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -101,6 +102,7 @@ func (c *Copier) Prove(ctx context.Context) error {
 // keepChecking checks the copy until ctx is cancelled. If the copy can't be restored, all missing objects are copied
 // again.
 func (c *Copier) keepChecking(ctx context.Context) {
+	ctx = upkeep.Job(ctx)
 	checker := c.newChecker()
 	for wait.For(ctx, scrub.TickEvery) == nil {
 		if c.suspect.Swap(false) {

@@ -27,7 +27,6 @@ const (
 // Run keeps the copy up to date until ctx is cancelled. It reports failures in the log and the metrics, and keeps
 // trying, because a problem with the second bucket must never stop the process.
 func (c *Copier) Run(ctx context.Context) {
-	ctx = upkeep.Job(ctx)
 	c.o.Logger.Info("keeping a copy in a second bucket", "event", logevent.BackupStarted, "copy", c.o.Copy.String())
 	followed := make(chan struct{}, 1)
 	var wg sync.WaitGroup
@@ -47,6 +46,7 @@ func (c *Copier) Run(ctx context.Context) {
 		}
 		retrying := !checked.IsZero() && c.Err() != nil
 		err := turn.hold(ctx, retrying, func() error {
+			ctx := upkeep.Job(ctx) // each task has its own rate, so that a throttled check can't delay the live copy
 			err := errUnsure
 			if !retrying && time.Since(checked) < recheckEvery {
 				err = c.resume(ctx)
@@ -104,7 +104,7 @@ func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
 		if c.Err() != nil || !c.copying.Load() {
 			continue
 		}
-		err := c.archive(ctx, c.refill.Swap(false))
+		err := c.archive(upkeep.Job(ctx), c.refill.Swap(false))
 		if ctx.Err() != nil {
 			return
 		}

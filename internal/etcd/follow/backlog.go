@@ -28,7 +28,9 @@ const (
 // backlogLimit returns the longest backlog to watch, given the room for temporary files.
 func backlogLimit(db remote.Database, room int64) record.Revision {
 	breakEven := record.Revision(backlogPerGiB * math.Sqrt(float64(db.Size)/(1<<30)))
-	if !db.Fits(room) {
+	// The snapshot's conversion needs room too. It is compressed, and has no history, so it rarely exceeds half of the data.
+	needed := db.Size + db.InUse/2
+	if room < needed {
 		return max(breakEven, backlogWithoutRoom)
 	}
 	return max(breakEven, cheapBacklog)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -109,7 +110,7 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 // planRepair sets f.gap, so that the follower continues from a new snapshot of etcd. If only the last chunks are missing, it doesn't,
 // because the watch delivers their revisions again.
 func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record.Revision) error {
-	found, err := f.newChecker().Check(ctx, scrub.Present) // it fails on a later release's format
+	found, err := f.newChecker().Check(upkeep.Job(ctx), scrub.Present) // it fails on a later release's format
 	if err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (f *Follower) stillDamaged(ctx context.Context) (keys []string, _ error) {
 	case s.revision > f.log.revision:
 		return nil, fmt.Errorf("objects have been put back, or %w", errReload)
 	}
-	found, err := f.newChecker().Check(ctx, scrub.Present)
+	found, err := f.newChecker().Check(upkeep.Job(ctx), scrub.Present)
 	if err != nil {
 		return nil, err
 	}

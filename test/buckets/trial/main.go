@@ -73,7 +73,8 @@ func run(bucketURL string) error {
 	defer stop()
 	failed := t.runTests(untilSignal)
 
-	untilSecondSignal, stop := interruptible()
+	// Only Ctrl-C cancels the clean-up. A terminal that closes can send SIGHUP twice, and nobody would see what is left.
+	untilSecondSignal, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	left := t.cleanUp(untilSecondSignal)
 	t.report.add("clean-up", outcomeOf(left))
