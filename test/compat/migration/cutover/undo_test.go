@@ -126,7 +126,7 @@ func TestImportKeysIntoEtcd(t *testing.T) {
 	w.hasValues("/registry/secrets/", "")
 }
 
-// TestImportKeysAsALimitedUser has a user who may write only one prefix, in a shell with ETCDCTL_USER.
+// TestImportKeysAsALimitedUser has a user who may write only one prefix, in a shell with ETCDCTL_USER and no ETCDCTL_PASSWORD.
 func TestImportKeysAsALimitedUser(t *testing.T) {
 	w, ctx := newWorld(t, "etcd", true), t.Context()
 	w.ok(w.etcd.Put(ctx, "/app/config", "old"))
@@ -147,7 +147,7 @@ func TestImportKeysAsALimitedUser(t *testing.T) {
 	flags := w.etcdFlags("--endpoints")
 	flags[slices.Index(flags, "--user")+1] = "app"
 	run := func(variable string) *proc.Proc {
-		line := []string{"ETCDCTL_USER=" + variable, "netsyctl", "import", "keys", "etcd.db", "--prefix", "/app/", "--yes"}
+		line := []string{"-u", "ETCDCTL_PASSWORD", "ETCDCTL_USER=" + variable, "netsyctl", "import", "keys", "etcd.db", "--prefix", "/app/", "--yes"}
 		return w.start("/usr/bin/env", append(line, flags...)...)
 	}
 	w.ends(run("app:wrong"), 1, "the password comes from ETCDCTL_USER")
