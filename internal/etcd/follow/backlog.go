@@ -2,6 +2,7 @@ package follow
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"google.golang.org/grpc"
@@ -13,7 +14,8 @@ import (
 
 // A follower that is behind catches up by the watch, unless a snapshot costs etcd less. etcd sends a backlog 1,000
 // revisions at a time. For each batch it decodes the whole remaining backlog, and takes no write meanwhile. So a backlog costs
-// the square of its length, while a snapshot costs the size of the database. DESIGN.md has the figures.
+// the square of its length in processor time, and three times its bytes in memory. A snapshot costs time in proportion to the
+// database, and no memory. DESIGN.md has the figures.
 const (
 	// backlogPerGiB is the backlog that costs etcd as much processor time as a snapshot of 1 GiB.
 	backlogPerGiB = 50_000
@@ -21,6 +23,10 @@ const (
 	cheapBacklog = 20_000
 	// backlogWithoutRoom is the limit while the disk has no room for a snapshot, so that giving up the watch would stop the backup.
 	backlogWithoutRoom = 100_000
+	// cheapBacklogBytes is about the size of cheapBacklog in a Kubernetes cluster.
+	cheapBacklogBytes = 64 << 20
+	// sampleRevisions is how many of a backlog's revisions are read to estimate its bytes. etcd sends them in one response.
+	sampleRevisions = 1000
 
 	causeBacklog = "was in a backlog that would have stalled etcd"
 )
@@ -34,6 +40,12 @@ func backlogLimit(db remote.Database, room int64) record.Revision {
 		return max(breakEven, backlogWithoutRoom)
 	}
 	return max(breakEven, cheapBacklog)
+}
+
+// backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. To send them, etcd needs half
+// as much memory as its database is large.
+func backlogBytesLimit(db remote.Database) int64 {
+	return max(db.Size/6, cheapBacklogBytes)
 }
 
 // A backlogCheck returns a *gapError if a member should not be made to send the revisions between
@@ -54,7 +66,41 @@ func (f *Follower) checkBacklog(ctx context.Context, member *grpc.ClientConn, re
 	if backlog > backlogLimit(db, room) {
 		return &gapError{received + 1, causeBacklog}
 	}
+	each, err := meanRevisionBytes(ctx, member, current)
+	if err != nil {
+		return fmt.Errorf("reading etcd's last revisions: %w", err)
+	}
+	if each*int64(backlog) > backlogBytesLimit(db) {
+		return &gapError{received + 1, causeBacklog}
+	}
 	return nil
+}
+
+// meanRevisionBytes returns the mean size of the values in a member's last revisions. Only the end of a backlog is cheap to sample,
+// because etcd decodes everything from a watch's start to its current revision.
+func meanRevisionBytes(ctx context.Context, member *grpc.ClientConn, current record.Revision) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
+	defer cancel()
+	stream, err := watchEveryKey(ctx, member, current-sampleRevisions+1)
+	if err != nil {
+		return 0, err
+	}
+	for {
+		switch resp, err := stream.Recv(); {
+		case isTooLarge(err):
+			return maxResponse / sampleRevisions, nil
+		case err != nil:
+			return 0, err
+		case resp.Canceled: // etcd will cancel the follower's own watch too, which reports the reason
+			return 0, nil
+		case len(resp.Events) > 0:
+			bytes := 0
+			for _, e := range resp.Events {
+				bytes += len(e.Kv.Value)
+			}
+			return int64(bytes / len(splitRevisions(resp.Events))), nil
+		}
+	}
 }
 
 // anyBacklog is the backlogCheck of a cutover, which can't go on from a snapshot.

@@ -136,15 +136,24 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-func (f *feed) receive(ctx context.Context, from record.Revision) error {
+// watchEveryKey opens a watch that begins with the given revision, and lasts until ctx ends.
+func watchEveryKey(ctx context.Context, member *grpc.ClientConn, from record.Revision) (pb.Watch_WatchClient, error) {
 	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	stream, err := pb.NewWatchClient(f.member.Conn).Watch(ctx, grpc.MaxCallRecvMsgSize(maxResponse))
+	stream, err := pb.NewWatchClient(member).Watch(ctx, grpc.MaxCallRecvMsgSize(maxResponse))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	create := &pb.WatchCreateRequest{Key: everyKey, RangeEnd: everyKey, StartRevision: int64(from)}
 	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
 	if err != nil && !errors.Is(err, io.EOF) { // Recv has the cause of an EOF
+		return nil, err
+	}
+	return stream, nil
+}
+
+func (f *feed) receive(ctx context.Context, from record.Revision) error {
+	stream, err := watchEveryKey(ctx, f.member.Conn, from)
+	if err != nil {
 		return err
 	}
 	for {

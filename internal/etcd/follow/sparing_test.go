@@ -43,6 +43,14 @@ func TestBacklogLimit(t *testing.T) {
 	}
 }
 
+func TestBacklogBytesLimit(t *testing.T) {
+	const mib = 1 << 20
+	for size, want := range map[int64]int64{0: 64 * mib, 384 * mib: 64 * mib, 1500 * mib: 250 * mib} {
+		got := backlogBytesLimit(remote.Database{Size: size})
+		testutil.Equal(t, fmt.Sprintf("the limit for %d MiB", size/mib), got, want)
+	}
+}
+
 // writeSteadily writes 500 revisions a second.
 func (w *world) writeSteadily(d time.Duration) {
 	for range d / time.Second {
@@ -117,6 +125,38 @@ func TestLongBacklogIsNotWatched(t *testing.T) {
 				w.awaitHealthy()
 				testutil.Equal(w, "the causes of gaps", w.gapCauses(), causeBacklog)
 				if decoded := w.etcd.state().costs.decoded; decoded > 3*backlog {
+					w.Errorf("etcd has decoded %d revisions for a backlog of %d", decoded, backlog)
+				}
+			})
+		})
+	}
+}
+
+func TestBacklogOfLargeValuesIsNotWatched(t *testing.T) {
+	const backlog = cheapBacklog + 5*watchBatch
+	for name, c := range map[string]struct {
+		database  int64
+		valueSize int
+		wantGap   string
+	}{
+		"Kubernetes' values":      {600 << 20, 3400, ""},
+		"a fifth of the database": {600 << 20, 5000, causeBacklog},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, func(w *world, p *process) {
+				w.awaitComparison()
+				testutil.Must(w, p.stop())
+				w.setDatabaseSize(c.database)
+				// Only the sampled revisions are large, which keeps the test small.
+				w.etcd.write(backlog - sampleRevisions)
+				value := strings.Repeat("v", c.valueSize)
+				for range sampleRevisions {
+					w.etcd.put("large", value)
+				}
+				w.start("first")
+				w.awaitHealthy()
+				testutil.Equal(w, "the causes of gaps", w.gapCauses(), c.wantGap)
+				if decoded := w.etcd.state().costs.decoded; c.wantGap != "" && decoded >= backlog {
 					w.Errorf("etcd has decoded %d revisions for a backlog of %d", decoded, backlog)
 				}
 			})
