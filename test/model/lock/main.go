@@ -2,7 +2,7 @@
 // as leader, and when its read leases must have expired. Each rule can be disabled to show the shortest schedule that
 // fails without it.
 //
-// The standby may take the lock at any time. The old holder may then act for a moment longer, which
+// The deputy may take the lock at any time. The old holder may then act for a moment longer, which
 // the new one allows for.
 //
 // There are two electors. Messages are implicit: requests and responses may be delayed arbitrarily, and a write may
@@ -18,12 +18,12 @@ import (
 // Durations in ticks. The leader acts for less than these, and the other elector waits at least as long.
 const (
 	timeout = 3 // the lock's timeout, from when a version was sent or seen
-	touch   = 2 // timeout of the standby that the lock names
+	touch   = 2 // timeout of the deputy that the lock names
 	lease   = 2 // duration of the Primary's read lease
 	never   = 9 // or so long ago that it doesn't matter
 )
 
-// The standby that a version of the lock names: none, or the other elector under its current or former name.
+// The deputy that a version of the lock names: none, or the other elector under its current or former name.
 const (
 	nobody = iota
 	other
@@ -38,8 +38,8 @@ type elector struct {
 
 	sent    uint8    // age of its newest write that is known to have succeeded
 	writes  [2]write // later writes with unknown outcomes
-	named   [3]bool  // standbys that the newest version may name
-	shown   [3]uint8 // by name: age of the newest response that the standby has echoed
+	named   [3]bool  // deputies that the newest version may name
+	shown   [3]uint8 // by name: age of the newest response that the deputy has echoed
 	granted uint8    // age of its last read lease
 	vacant  uint8    // touch, plus how long no other elector has been acting; less while one may still act
 
@@ -50,10 +50,10 @@ type elector struct {
 }
 
 type write struct {
-	state   uint8
-	sent    uint8
-	standby uint8
-	vacant  uint8 // set on a write that takes the lock
+	state  uint8
+	sent   uint8
+	deputy uint8
+	vacant uint8 // set on a write that takes the lock
 }
 
 const (
@@ -66,7 +66,7 @@ const (
 type state struct {
 	e        [2]elector
 	leader   uint8 // the lock's holder, or released
-	standby  uint8 // in the lock
+	deputy   uint8 // in the lock
 	recorded uint8 // the elector that cluster.json names as the last leader, or neverLed
 }
 
@@ -86,21 +86,21 @@ var worlds = []world{{writes: 2}, {writes: 1, leases: true}}
 
 var breakages = []struct{ name, what string }{
 	{"mark", "a question counts from when it arrives, not from the answer that it shows"},
-	{"sending", "the standby counts only once the write that names it is known to have landed"},
-	{"unknown", "the standby counts no more once a write without it was sent"},
-	{"naming", "a standby may be named that hasn't asked lately"},
+	{"sending", "the deputy counts only once the write that names it is known to have landed"},
+	{"unknown", "the deputy counts no more once a write without it was sent"},
+	{"naming", "a deputy may be named that hasn't asked lately"},
 	{"identity", "two processes stand by under one name"},
-	{"again", "a standby that has tried to take the lock asks on under the same name"},
-	{"version", "a standby takes the lock though the newest version doesn't name it"},
-	{"early", "a standby that takes the lock early assumes that the holder has stopped"},
-	{"passon", "a standby that has taken the lock early gives it up before it is vacant"},
+	{"again", "a deputy that has tried to take the lock asks on under the same name"},
+	{"version", "a deputy takes the lock though the newest version doesn't name it"},
+	{"early", "a deputy that takes the lock early assumes that the holder has stopped"},
+	{"passon", "a deputy that has taken the lock early gives it up before it is vacant"},
 	{"unbegun", "a holder accepts a waiter's request before it has begun its term"},
 	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
 	{"first", "a later leader waits for no earlier leases either"},
 	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
 }
 
-// mayAct reports whether e renewed the lock in time, and has recently heard from every possible standby.
+// mayAct reports whether e renewed the lock in time, and has recently heard from every possible deputy.
 func (e *elector) mayAct() bool {
 	return e.leads && e.sent < timeout && (!e.named[other] || e.shown[other] < touch) && (!e.named[former] || e.shown[former] < touch)
 }
@@ -115,7 +115,7 @@ func (r rules) successors(w world, s *state, emit emit) {
 	emit(tick(w, *s), "time passes", "")
 	if s.leader != released { // any elector's challenge, however late it lands; a holder of an earlier version ignores it
 		t := *s
-		if t.standby = nobody; r["challenge"] {
+		if t.deputy = nobody; r["challenge"] {
 			t.leader = released
 		}
 		t.changed(-1, -1)
@@ -177,18 +177,18 @@ func tick(w world, s state) state {
 func (r rules) leading(w world, s *state, i int, emit emit) {
 	e, o := &s.e[i], &s.e[1-i]
 	if k := e.free(w.writes); k >= 0 && e.seen != never {
-		for _, standby := range []uint8{nobody, other} {
-			if standby == other && e.shown[other] >= touch && !r["naming"] {
+		for _, deputy := range []uint8{nobody, other} {
+			if deputy == other && e.shown[other] >= touch && !r["naming"] {
 				continue
 			}
 			t := *s
 			te := &t.e[i]
-			te.writes[k] = write{state: flying, standby: standby, vacant: never}
-			te.named[standby] = te.named[standby] || !r["sending"]
-			if standby == nobody && r["unknown"] {
+			te.writes[k] = write{state: flying, deputy: deputy, vacant: never}
+			te.named[deputy] = te.named[deputy] || !r["sending"]
+			if deputy == nobody && r["unknown"] {
 				te.named = [3]bool{}
 			}
-			emit(t, nm(i)+" renews the lock, with "+[]string{"no standby", "the other as standby"}[standby], "")
+			emit(t, nm(i)+" renews the lock, with "+[]string{"no deputy", "the other as deputy"}[deputy], "")
 		}
 	}
 	for _, name := range []uint8{other, former} { // a request arrives
@@ -206,7 +206,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 	t.e[i].end()
 	emit(t, nm(i)+" ends its term", "")
 	if e.seen != never && (e.early == never || r["passon"]) {
-		t.leader, t.standby = released, nobody
+		t.leader, t.deputy = released, nobody
 		t.changed(-1, -1)
 		emit(t, nm(i)+" ends its term and releases the lock", "")
 	}
@@ -263,7 +263,7 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 	if s.leader == uint8(i) && (e.early == never || r["passon"]) { // a hand-over is a release that only the challenger may use
 		t := *s
 		t.e[i].end()
-		t.leader, t.standby = released, nobody
+		t.leader, t.deputy = released, nobody
 		t.changed(-1, -1)
 		emit(t, nm(i)+" hands the lock over", "")
 	}
@@ -282,7 +282,7 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		if !w.leases && vacant >= touch {
 			vacant = never
 		}
-		t.e[i].writes[k] = write{state: flying, standby: nobody, vacant: vacant}
+		t.e[i].writes[k] = write{state: flying, deputy: nobody, vacant: vacant}
 		emit(t, nm(i)+" sends a write that takes the lock: "+why, "")
 	}
 	silence := e.sinceContact
@@ -294,7 +294,7 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		take(touch, "it is free")
 	case e.seen >= timeout:
 		take(touch, "it is stale")
-	case s.leader != uint8(i) && (s.standby == other || r["version"]) && silence != never:
+	case s.leader != uint8(i) && (s.deputy == other || r["version"]) && silence != never:
 		take(silence, "it stands by, and believes that the holder is gone")
 	}
 }
@@ -306,7 +306,7 @@ func (r rules) fates(s *state, i int, emit emit) {
 		te := &t.e[i]
 		switch w.state {
 		case flying:
-			t.leader, t.standby = uint8(i), w.standby
+			t.leader, t.deputy = uint8(i), w.deputy
 			t.changed(i, k)
 			emit(t, nm(i)+"'s write lands", "")
 		case landed, passed:
@@ -316,7 +316,7 @@ func (r rules) fates(s *state, i int, emit emit) {
 				te.answer, te.sinceContact = [3]uint8{never, never, never}, never
 			}
 			te.sent, te.writes, te.named = w.sent, [2]write{}, [3]bool{}
-			te.named[w.standby] = true
+			te.named[w.deputy] = true
 			if te.seen = never; w.state == landed {
 				te.seen = 0
 			}
@@ -343,7 +343,7 @@ func (s *state) changed(i, k int) {
 	}
 }
 
-// rename gives standby i a new name. Requests under the old name may still arrive. Of the old names that the lock may
+// rename gives deputy i a new name. Requests under the old name may still arrive. Of the old names that the lock may
 // contain, the model keeps the one with the oldest request.
 func (s *state) rename(i int) {
 	e, o := &s.e[i], &s.e[1-i]
@@ -355,12 +355,12 @@ func (s *state) rename(i int) {
 	}
 	e.answer[other], o.shown[other] = never, never
 	o.named[former], o.named[other] = o.named[former] || o.named[other], false
-	if s.leader == uint8(1-i) && s.standby == other {
-		s.standby = former
+	if s.leader == uint8(1-i) && s.deputy == other {
+		s.deputy = former
 	}
 	for k := range o.writes {
-		if w := &o.writes[k]; w.standby == other {
-			w.standby = former
+		if w := &o.writes[k]; w.deputy == other {
+			w.deputy = former
 		}
 	}
 }
