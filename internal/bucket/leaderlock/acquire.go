@@ -1,6 +1,7 @@
 package leaderlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,8 +57,8 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) 
 // stops answering, the lock is read immediately, then with exponential backoff, and at the latest when it becomes
 // stale.
 func (l *Lock) await(ctx context.Context, w *watch) error {
-	if w.challenger == l.session && l.untilFree(w) > 0 { // the holder hands over at its next renewal
-		return wait.For(ctx, retryAfter)
+	if left := l.untilFree(w); w.challenger == l.session && left > 0 { // the holder hands over at its next renewal
+		return wait.For(ctx, min(retryAfter, left))
 	}
 	h := l.Holder()
 	if l.o.Ask == nil || h.LeaderID == "" || h.Address == "" {
@@ -83,8 +84,12 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		return nil
 	}
 	for begun := time.Now(); time.Since(begun) < pollEvery; {
-		if err := wait.For(ctx, w.pause()); err != nil {
-			return err
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-l.challenged: // a holder that can't read the challenge never hands over, so its timeout must count from now
+			return nil
+		case <-time.After(w.pause()):
 		}
 		if err := l.ask(ctx, h, w); err != nil {
 			l.o.Logger.Debug("the leader did not answer a probe", "key", l.o.Key, "leader_id", h.LeaderID, "reason", err)
@@ -372,11 +377,13 @@ func (w *watch) recordRead(v seen, now time.Time) {
 		return
 	}
 	// A challenge is not a renewal: the holder's right to act still dates from the previous version.
-	if onlyChallenged := v.Challenger.Session != "" && v.Challenger.Of == w.writeID && !w.since.IsZero(); !onlyChallenged {
+	renewal := cmp.Or(v.Challenger.Of, v.WriteID)
+	challengesLastRead := v.Challenger.Session != "" && renewal == w.writeID && !w.since.IsZero()
+	switch {
+	case renewal != "" && renewal == w.heard:
+		w.since = w.heardAt
+	case !challengesLastRead:
 		w.since = now
 	}
 	w.version, w.writeID, w.deputy, w.challenger = v.version, v.WriteID, v.Standby, v.Challenger.Session
-	if v.WriteID != "" && v.WriteID == w.heard {
-		w.since = w.heardAt
-	}
 }

@@ -73,16 +73,56 @@ func TestNoChallengeWithoutReach(t *testing.T) {
 	})
 }
 
-// A challenge doesn't restart a dead holder's timeout, unless it follows a renewal that the waiter has not seen.
+// A challenge doesn't restart a dead holder's timeout, unless it follows a renewal that the waiter has neither read nor heard of.
 func TestChallengeIsNoRenewal(t *testing.T) {
-	first, second := time.Unix(1, 0), time.Unix(2, 0)
-	for c, want := range map[challenger]time.Time{{}: second, {Session: "s", Of: "seen"}: first, {Session: "s", Of: "unseen"}: second} {
+	read, heard, now := time.Unix(1, 0), time.Unix(2, 0), time.Unix(3, 0)
+	for c, want := range map[challenger]time.Time{
+		{}:                            now,
+		{Session: "s", Of: "read"}:    read,
+		{Session: "s", Of: "heard"}:   heard,
+		{Session: "s", Of: "unknown"}: now,
+	} {
 		var w watch
-		w.recordRead(seen{version: "1", body: body{WriteID: "seen"}}, first)
-		if w.recordRead(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, second); !w.since.Equal(want) {
-			t.Errorf("%+v: the wait counts from %v", c, w.since)
+		w.recordRead(seen{version: "1", body: body{WriteID: "read"}}, read)
+		w.recordAnswer(Answer{Renewal: "heard"}, heard)
+		w.recordRead(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, now)
+		if !w.since.Equal(want) {
+			t.Errorf("%+v: the wait counts from %v, want %v", c, w.since, want)
 		}
 	}
+}
+
+// A holder that can't read the bucket doesn't see the challenge, and answers probes until its term expires. The
+// challenger must not begin its wait only then.
+func TestChallengeOfAHolderThatCannotRead(t *testing.T) {
+	bubble(t, func(t *testing.T, s objectstore.Store) {
+		holder := contend(t, s, "holder", func(o *Options) { o.Connectivity = func() *Connectivity { return &Connectivity{} } })
+		defer holder.stop(t)
+		<-holder.led
+		challenger := contend(t, s, "challenger", func(o *Options) {
+			o.Ask = func(context.Context, Holder, Probe) (Answer, error) {
+				if !holder.Leads() {
+					return Answer{}, errors.New("not the leader")
+				}
+				return holder.Answer(t.Context(), Probe{}), nil
+			}
+		})
+		defer challenger.stop(t)
+		time.Sleep(4*DefaultRenewEvery + askEvery + askEvery/2)
+		holder.faults.Inject(fault.If(fault.Ops("", "get"), fault.Fail(objectstore.ErrUnavailable)))
+		lock, err := ReadStatus(t.Context(), s, key, "c1")
+		if err := errors.Join(err, challenger.Challenge(t.Context(), lock)); err != nil {
+			t.Fatal(err)
+		}
+		challenged := time.Now()
+		<-challenger.led
+		if took := time.Since(challenged); took >= DefaultTimeout {
+			t.Errorf("the challenger leads after %v, want less than the lock's timeout", took)
+		}
+		if holder.MayAct() {
+			t.Error("both act")
+		}
+	})
 }
 
 // If the challenger dies, the holder that it found to be cut off gets the lock back only if nobody else wants it.
