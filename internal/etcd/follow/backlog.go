@@ -2,10 +2,11 @@ package follow
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
@@ -25,8 +26,9 @@ const (
 	backlogWithoutRoom = 100_000
 	// cheapBacklogBytes is about the size of cheapBacklog in a Kubernetes cluster.
 	cheapBacklogBytes = 64 << 20
-	// sampleRevisions is how many of a backlog's revisions are read to estimate its bytes. etcd sends them in one response.
-	sampleRevisions = 1000
+	// sampleRevisions is how many of a backlog's revisions are read to estimate its bytes. With more, the sample of
+	// large values would itself take much of etcd's memory.
+	sampleRevisions = 100
 
 	causeBacklog = "was in a backlog that would have stalled etcd"
 )
@@ -34,12 +36,16 @@ const (
 // backlogLimit returns the longest backlog to watch, given the room for temporary files.
 func backlogLimit(db remote.Database, room int64) record.Revision {
 	breakEven := record.Revision(backlogPerGiB * math.Sqrt(float64(db.Size)/(1<<30)))
-	// The snapshot's conversion needs room too. It is compressed, and has no history, so it rarely exceeds half of the data.
-	needed := db.Size + db.InUse/2
-	if room < needed {
+	if !snapshotFits(db, room) {
 		return max(breakEven, backlogWithoutRoom)
 	}
 	return max(breakEven, cheapBacklog)
+}
+
+// snapshotFits reports whether there is room for a snapshot and its conversion. The conversion is compressed, and has no history, so it
+// rarely exceeds half of the data.
+func snapshotFits(db remote.Database, room int64) bool {
+	return db.Size+db.InUse/2 <= room
 }
 
 // backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. To send them, etcd needs half
@@ -62,23 +68,40 @@ func (f *Follower) checkBacklog(ctx context.Context, member *grpc.ClientConn, re
 	if err != nil {
 		return err
 	}
-	room, _ := fsutil.RoomIn(f.o.Dir) // a directory that can't be opened has no room
-	if backlog > backlogLimit(db, room) {
-		return &gapError{received + 1, causeBacklog}
-	}
-	each, err := meanRevisionBytes(ctx, member, current)
-	if err != nil {
-		return fmt.Errorf("reading etcd's last revisions: %w", err)
-	}
-	if each*int64(backlog) > backlogBytesLimit(db) {
+	if backlog > backlogLimit(db, f.room()) {
 		return &gapError{received + 1, causeBacklog}
 	}
 	return nil
 }
 
-// meanRevisionBytes returns the mean size of the values in a member's last revisions. Only the end of a backlog is cheap to sample,
+// checkBacklogBytes returns a *gapError if a new watch would take too much of the member's memory, and a snapshot is possible
+// instead. A running watch is not checked, because etcd has decoded its backlog already.
+func (f *Follower) checkBacklogBytes(ctx context.Context, member *grpc.ClientConn, received, current record.Revision) error {
+	backlog := current - received
+	if backlog <= cheapBacklog {
+		return nil
+	}
+	db, err := remote.ReadDatabase(ctx, member)
+	if err != nil || !snapshotFits(db, f.room()) {
+		return err
+	}
+	sample, err := sampleBytes(ctx, member, current)
+	sampleIsHuge := isTooLarge(err) || status.Code(err) == codes.DeadlineExceeded
+	if sampleIsHuge || sample*int64(backlog)/sampleRevisions > backlogBytesLimit(db) {
+		return &gapError{received + 1, causeBacklog}
+	}
+	return err
+}
+
+// room returns the bytes that the follower's temporary files may take.
+func (f *Follower) room() int64 {
+	room, _ := fsutil.RoomIn(f.o.Dir) // a directory that can't be opened has no room
+	return room
+}
+
+// sampleBytes returns the size of the values in a member's last sampleRevisions. Only the end of a backlog is cheap to sample,
 // because etcd decodes everything from a watch's start to its current revision.
-func meanRevisionBytes(ctx context.Context, member *grpc.ClientConn, current record.Revision) (int64, error) {
+func sampleBytes(ctx context.Context, member *grpc.ClientConn, current record.Revision) (bytes int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
 	defer cancel()
 	stream, err := watchEveryKey(ctx, member, current-sampleRevisions+1)
@@ -86,19 +109,17 @@ func meanRevisionBytes(ctx context.Context, member *grpc.ClientConn, current rec
 		return 0, err
 	}
 	for {
-		switch resp, err := stream.Recv(); {
-		case isTooLarge(err):
-			return maxResponse / sampleRevisions, nil
-		case err != nil:
+		resp, err := stream.Recv()
+		if err != nil || resp.Canceled { // after a cancellation, the follower's own watch is cancelled too, and reports the reason
 			return 0, err
-		case resp.Canceled: // etcd will cancel the follower's own watch too, which reports the reason
-			return 0, nil
-		case len(resp.Events) > 0:
-			bytes := 0
-			for _, e := range resp.Events {
-				bytes += len(e.Kv.Value)
+		}
+		for _, e := range resp.Events {
+			if record.Revision(e.Kv.ModRevision) <= current {
+				bytes += int64(len(e.Kv.Value))
 			}
-			return int64(bytes / len(splitRevisions(resp.Events))), nil
+		}
+		if len(resp.Events) > 0 { // etcd sends up to 1,000 revisions in one response
+			return bytes, nil
 		}
 	}
 }

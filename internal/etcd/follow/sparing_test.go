@@ -132,29 +132,46 @@ func TestLongBacklogIsNotWatched(t *testing.T) {
 	}
 }
 
-func TestBacklogOfLargeValuesIsNotWatched(t *testing.T) {
-	const backlog = cheapBacklog + 5*watchBatch
+func TestBacklogOfLargeValues(t *testing.T) {
+	const (
+		backlog  = cheapBacklog + 5*watchBatch
+		database = 600 << 20
+	)
 	for name, c := range map[string]struct {
-		database  int64
 		valueSize int
+		frozen    bool // instead of restarted
+		noRoom    bool
 		wantGap   string
 	}{
-		"Kubernetes' values":      {600 << 20, 3400, ""},
-		"a fifth of the database": {600 << 20, 5000, causeBacklog},
+		"Kubernetes' values":      {valueSize: 3400},
+		"a fifth of the database": {valueSize: 5000, wantGap: causeBacklog},
+		"under a running watch":   {valueSize: 5000, frozen: true},
+		"without room":            {valueSize: 5000, noRoom: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whileFollowing(t, func(w *world, p *process) {
 				w.awaitComparison()
-				testutil.Must(w, p.stop())
-				w.setDatabaseSize(c.database)
+				w.setDatabaseSize(database)
+				if c.frozen {
+					p.freeze(2 * DefaultInterval)
+					w.writeChunks(1)
+				} else {
+					testutil.Must(w, p.stop())
+				}
 				// Only the sampled revisions are large, which keeps the test small.
 				w.etcd.write(backlog - sampleRevisions)
 				value := strings.Repeat("v", c.valueSize)
 				for range sampleRevisions {
 					w.etcd.put("large", value)
 				}
-				w.start("first")
-				w.awaitHealthy()
+				if !c.frozen {
+					p = w.newProcess("first")
+					if c.noRoom {
+						p.dir = filepath.Join(w.dir, "missing")
+					}
+					p.start()
+				}
+				w.awaitCaughtUp()
 				testutil.Equal(w, "the causes of gaps", w.gapCauses(), c.wantGap)
 				if decoded := w.etcd.state().costs.decoded; c.wantGap != "" && decoded >= backlog {
 					w.Errorf("etcd has decoded %d revisions for a backlog of %d", decoded, backlog)
@@ -162,6 +179,31 @@ func TestBacklogOfLargeValuesIsNotWatched(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Repeating the sample would time out again, and the backup would never continue.
+func TestSampleThatTimesOutLeadsToASnapshot(t *testing.T) {
+	whileFollowing(t, func(w *world, p *process) {
+		w.awaitComparison()
+		w.setDatabaseSize(600 << 20)
+		testutil.Must(w, p.stop())
+		w.etcd.write(cheapBacklog + watchBatch)
+		p = w.newProcess("first")
+		p.responseDelay.Store(int64(2 * silenceTimeout))
+		p.start()
+		w.awaitCaughtUp()
+		testutil.Equal(w, "the causes of gaps", w.gapCauses(), causeBacklog)
+	})
+}
+
+// awaitCaughtUp waits for etcd's last revision, whatever else the status complains of.
+func (w *world) awaitCaughtUp() {
+	w.until("the bucket has caught up", func(s findings.FollowedReport) string {
+		if int64(s.Follower.Revision) < w.etcd.state().revision() {
+			return "it is behind. " + complaints(s)
+		}
+		return ""
+	})
 }
 
 func TestWithoutRoomTheWatchGoesOnAndTheComparisonWaits(t *testing.T) {
@@ -186,12 +228,7 @@ func TestWithoutRoomALongerBacklogIsWatched(t *testing.T) {
 		p = w.newProcess("first")
 		p.dir = filepath.Join(w.dir, "missing")
 		p.start()
-		w.until("the bucket has caught up", func(s findings.FollowedReport) string {
-			if int64(s.Follower.Revision) < w.etcd.state().revision() {
-				return "it is behind. " + complaints(s)
-			}
-			return ""
-		})
+		w.awaitCaughtUp()
 		testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
 	})
 }
