@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"strings"
 
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 	"github.com/netsy-io/netsy/test/internal/upstream"
 )
@@ -54,6 +55,12 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(work)
+	// Some tests allow 10 s for a thousand writes in a row. A lone node syncs several files for each, which a busy disk can't do in time.
+	data, err := os.MkdirTemp(proc.MemoryDir(), "netsy-etcdsuite-data-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(data)
 	server, err := tools.Find("devserver")
 	if err != nil {
 		return err
@@ -68,7 +75,8 @@ func run(ctx context.Context, args []string) error {
 	}
 	verdict, err := upstream.Run(ctx, work, upstream.Options{
 		Module: upstreamModule, Overlay: writeOverlay, Packages: packages, Prefix: upstreamModule + "/", Pattern: *pattern, Count: *count, Parallel: *parallel,
-		Timeout: suiteTimeout, Flags: []string{"-tags", "integration"}, Env: []string{"NETSY_TEST_SERVER=" + server}, Exceptions: exceptions(), Least: least, Verbose: *verbose,
+		Timeout: suiteTimeout, Flags: []string{"-tags", "integration"}, Exceptions: exceptions(), Least: least, Verbose: *verbose,
+		Env: []string{"NETSY_TEST_SERVER=" + server, "NETSY_TEST_SERVER_DATA=" + data},
 	})
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ func Dir(t testing.TB) string {
 	keep := os.Getenv("NETSY_TEST_KEEP")
 	parent := keep
 	if parent == "" {
-		parent = memoryDir()
+		parent = MemoryDir()
 	} else if err := os.MkdirAll(keep, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -35,8 +35,8 @@ func Dir(t testing.TB) string {
 	return dir
 }
 
-// memoryDir returns a directory in memory, or "" for the usual one.
-func memoryDir() string {
+// MemoryDir returns a directory in memory, or "" for the usual one.
+func MemoryDir() string {
 	const dir, room = "/dev/shm", 1 << 30
 	var fs unix.Statfs_t
 	if unix.Statfs(dir, &fs) != nil || unix.Access(dir, unix.W_OK) != nil || fs.Bavail*uint64(fs.Bsize) < room {

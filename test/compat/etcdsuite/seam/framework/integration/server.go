@@ -25,6 +25,9 @@ import (
 // protocol.
 const serverEnv = "NETSY_TEST_SERVER"
 
+// dataEnv names the environment variable that holds the directory for the servers' files.
+const dataEnv = "NETSY_TEST_SERVER_DATA"
+
 // server is a running cluster under test.
 type server struct {
 	cmd  *exec.Cmd
@@ -45,7 +48,11 @@ func startServer(t testutil.TB, args ...string) *server {
 	if path == "" {
 		t.Fatalf("%s is not set: run these tests with `go run .` in test/compat/etcdsuite", serverEnv)
 	}
-	dir := t.TempDir()
+	dir, err := os.MkdirTemp(os.Getenv(dataEnv), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) }) // the suite removes what is left
 	s := &server{log: filepath.Join(dir, "server.log")}
 	log, err := os.Create(s.log)
 	if err != nil {
