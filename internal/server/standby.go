@@ -41,7 +41,8 @@ func (proc *process) startOrStandBy(ctx context.Context, role keyring.Role, star
 	}()
 
 	proc.stoodBy, err = standing.By(ctx, standing.Config{
-		Server: s, Store: proc.store, Reporter: proc.reporter, Logger: proc.log,
+		Server: standing.Server{Rehearse: s.rehearse, ShowStatus: s.showStatus},
+		Store:  proc.store, Reporter: proc.reporter, Logger: proc.log,
 		Ports: s.portsToOpen(), Writes: s.keysToWrite(), Disk: proc.disk(),
 	})
 	if err != nil {
@@ -84,7 +85,7 @@ func (proc *process) rehearseAdmission(ctx context.Context, role keyring.Role, s
 	return err
 }
 
-// standbyServer implements standing.Server.
+// standbyServer has the functions of a standing.Server.
 type standbyServer struct {
 	*process
 	role keyring.Role
@@ -99,12 +100,12 @@ func (s standbyServer) report(state standby.State) standby.Report {
 	}
 }
 
-func (s standbyServer) ShowStatus(line string) {
+func (s standbyServer) showStatus(line string) {
 	s.waitingFor.Store(&line)
 	s.setStatus(line)
 }
 
-func (s standbyServer) Rehearse(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error) {
+func (s standbyServer) rehearse(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error) {
 	if err := s.rehearseAdmission(ctx, s.role, state, dirIsOpen); err != nil {
 		return nil, err
 	}

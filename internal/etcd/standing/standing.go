@@ -32,13 +32,14 @@ const slowLoad = 2 * time.Second
 // waiting begins the status line of a process that stands by.
 const waiting = "waiting for netsyctl import etcd --cutover"
 
-// Server is the node or elector that stands by.
-type Server interface {
+// Server is the node or elector that stands by. It has functions instead of methods, because an interface
+// value of a server would make the linker keep a node's code in netsy-elector.
+type Server struct {
 	// Rehearse runs the checks of the server's start, and returns the bucket with its keys. dirIsOpen
 	// means that an earlier rehearsal has admitted the data directory, which is now locked.
-	Rehearse(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error)
+	Rehearse func(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error)
 	// ShowStatus tells the health port and the service manager what the server is waiting for.
-	ShowStatus(line string)
+	ShowStatus func(line string)
 }
 
 // Config describes a process that stands by.

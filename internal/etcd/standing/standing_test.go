@@ -51,7 +51,8 @@ func TestNoStartWhileEtcdHasItsPort(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() {
 			_, err := By(ctx, Config{
-				Server: server, Store: store, Reporter: reporter, Disk: f.cache.Disk, Logger: log,
+				Server: Server{Rehearse: server.Rehearse, ShowStatus: server.ShowStatus},
+				Store:  store, Reporter: reporter, Disk: f.cache.Disk, Logger: log,
 				Ports: []Port{{Setting: "NETSY_BIND_PEER", Network: "tcp", Address: ":2380", Open: open}},
 			})
 			ended <- err
