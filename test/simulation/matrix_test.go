@@ -168,9 +168,11 @@ func (c cell) stall() time.Duration {
 func (c cell) makeExceptions(s *scaler) {
 	attempts := time.Duration(1)
 	// A node whose requests succeed every few seconds isn't unfit, because a high error rate of the bucket itself looks
-	// the same. As Primary it serves at normal latency, but an upload may need several attempts.
+	// the same. As Primary it serves at normal latency, but an upload may need several attempts. If all of them happen to fail
+	// for 5 s, the node is rightly replaced, which may be at any time.
 	if c.defect.ofBucket() && c.defect.failure == isIntermittent {
 		s.uploadWithin, attempts = 30*time.Second, 6
+		s.bucketFlaps = true
 	}
 	if c.start == withBacklog {
 		s.uploadWithin += attempts * backlogUpload
@@ -339,9 +341,12 @@ type scaler struct {
 	*group
 	unwanted     map[*machine]time.Duration // how long /keepz has been failing
 	uploadWithin time.Duration
+	bucketFlaps  bool // a defective machine reaches the bucket intermittently
 }
 
-func newScaler(g *group) *scaler { return &scaler{g, map[*machine]time.Duration{}, uploadWithin} }
+func newScaler(g *group) *scaler {
+	return &scaler{group: g, unwanted: map[*machine]time.Duration{}, uploadWithin: uploadWithin}
+}
 
 // run waits for d, and meanwhile replaces machines whose /keepz keeps failing.
 func (s *scaler) run(d time.Duration) {
@@ -415,6 +420,15 @@ func (s *scaler) replaceAll() {
 	s.expectService(greyStall - apart)
 }
 
+// replacedFlapping reports whether an election has just replaced a Primary whose bucket works intermittently. It is true only once.
+func (s *scaler) replacedFlapping(primary *machine) bool {
+	replaced := s.bucketFlaps && primary != nil && primary.defective.Load() && s.primary() != primary
+	if replaced {
+		s.bucketFlaps = true
+	}
+	return replaced
+}
+
 // expectService is the oracle for liveness. After the stall, each intact machine must answer every write at normal
 // latency, and the first of those writes must reach the bucket in the usual time.
 func (s *scaler) expectService(stall time.Duration) {
@@ -427,12 +441,19 @@ func (s *scaler) expectService(stall time.Duration) {
 	s.excuse(stall + s.normalLatency())
 	machines := s.healthy()
 	s.run(stall)
+	primary := s.primary()
 	var first int64
 	for end := time.Now().Add(s.uploadWithin); time.Now().Before(end) && !s.failed(); s.wait(pause) {
 		for _, m := range machines {
 			began := time.Now()
 			first = cmp.Or(first, s.write(m))
-			if took := time.Since(began); took > s.normalLatency() {
+			took := time.Since(began)
+			switch {
+			case took <= s.normalLatency():
+			case took <= maxStall && s.replacedFlapping(primary):
+				s.expectService(maxStall)
+				return
+			default:
 				_ = s.fail("a write on %s took %v: %s", m.name, took, m.readiness())
 			}
 		}
