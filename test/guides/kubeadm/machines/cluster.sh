@@ -26,6 +26,7 @@ kind: ClusterConfiguration
 kubernetesVersion: $(kubeadm version -o short)
 ${1-}
 END
+  everywhere 'mkdir -p /etc/kubernetes/manifests' # or a worker's kubelet complains every second, which hides its real errors
   OTHERS='' kubeadm init --config kubeadm.yaml > /dev/null # the others need no control plane's images
   kubeadm join 10.0.0.21:6443 --token … --discovery-token-ca-cert-hash … > /dev/null
   export KUBECONFIG=/etc/kubernetes/admin.conf
