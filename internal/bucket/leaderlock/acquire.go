@@ -1,7 +1,6 @@
 package leaderlock
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +17,7 @@ import (
 // acquire waits until this process holds the lock. It returns the version that it wrote, and the time at which it
 // sent that write.
 func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) {
-	var w watch
+	w := watch{session: l.session}
 	w.resetName()
 	for {
 		now, err := l.read(ctx)
@@ -84,12 +83,8 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		return nil
 	}
 	for begun := time.Now(); time.Since(begun) < pollEvery; {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-l.challenged: // a holder that can't read the challenge never hands over, so its timeout must count from now
-			return nil
-		case <-time.After(w.pause()):
+		if err := wait.For(ctx, w.pause()); err != nil {
+			return err
 		}
 		if err := l.ask(ctx, h, w); err != nil {
 			l.o.Logger.Debug("the leader did not answer a probe", "key", l.o.Key, "leader_id", h.LeaderID, "reason", err)
@@ -295,8 +290,10 @@ func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, e
 
 // watch is a waiting process's view of the lock and its holder.
 type watch struct {
+	session string // of this process
+
 	version objectstore.Version
-	since   time.Time // the earliest time at which the last version read is known to have existed; zero before the first read
+	since   time.Time // when the holder's timeout began, as far as this process knows; zero before the first read
 	deputy  string    // the deputy named in the last version read
 
 	writeID    string // the write id of the last version read
@@ -377,13 +374,17 @@ func (w *watch) recordRead(v seen, now time.Time) {
 		return
 	}
 	// A challenge is not a renewal: the holder's right to act still dates from the previous version.
-	renewal := cmp.Or(v.Challenger.Of, v.WriteID)
-	challengesLastRead := v.Challenger.Session != "" && renewal == w.writeID && !w.since.IsZero()
-	switch {
-	case renewal != "" && renewal == w.heard:
-		w.since = w.heardAt
-	case !challengesLastRead:
+	if onlyChallenged := v.Challenger.Session != "" && v.Challenger.Of == w.writeID && !w.since.IsZero(); !onlyChallenged {
 		w.since = now
 	}
 	w.version, w.writeID, w.deputy, w.challenger = v.version, v.WriteID, v.Standby, v.Challenger.Session
+	if v.WriteID != "" && v.WriteID == w.heard {
+		w.since = w.heardAt
+	}
+	// A holder that can't read the challenge answers probes until its term expires, and the challenger reads the lock only then.
+	// Other waiters must not get this head start. They may be on the holder's side of a partition, and would take the lock first.
+	ownChallenge := v.Challenger.Session != "" && v.Challenger.Session == w.session
+	if ownChallenge && v.Challenger.Of == w.heard && w.heardAt.Before(w.since) {
+		w.since = w.heardAt
+	}
 }

@@ -73,16 +73,19 @@ func TestNoChallengeWithoutReach(t *testing.T) {
 	})
 }
 
-// A challenge doesn't restart a dead holder's timeout, unless it follows a renewal that the waiter has neither read nor heard of.
+// A challenge doesn't restart a dead holder's timeout, unless it follows a renewal that the waiter has not read. Only for the
+// challenger is it enough to have heard of that renewal, so that no bystander takes the lock before it.
 func TestChallengeIsNoRenewal(t *testing.T) {
 	read, heard, now := time.Unix(1, 0), time.Unix(2, 0), time.Unix(3, 0)
 	for c, want := range map[challenger]time.Time{
-		{}:                            now,
-		{Session: "s", Of: "read"}:    read,
-		{Session: "s", Of: "heard"}:   heard,
-		{Session: "s", Of: "unknown"}: now,
+		{}:                              now,
+		{Session: "own", Of: "read"}:    read,
+		{Session: "own", Of: "heard"}:   heard,
+		{Session: "own", Of: "unknown"}: now,
+		{Session: "other", Of: "read"}:  read,
+		{Session: "other", Of: "heard"}: now,
 	} {
-		var w watch
+		w := watch{session: "own"}
 		w.recordRead(seen{version: "1", body: body{WriteID: "read"}}, read)
 		w.recordAnswer(Answer{Renewal: "heard"}, heard)
 		w.recordRead(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, now)

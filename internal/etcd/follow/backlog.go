@@ -48,8 +48,8 @@ func snapshotFits(db remote.Database, room int64) bool {
 	return db.Size+db.InUse/2 <= room
 }
 
-// backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. To send them, etcd needs half
-// as much memory as its database is large.
+// backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. etcd needs three times as much
+// memory to send them, which is half the database's size.
 func backlogBytesLimit(db remote.Database) int64 {
 	return max(db.Size/6, cheapBacklogBytes)
 }
@@ -110,7 +110,7 @@ func sampleBytes(ctx context.Context, member *grpc.ClientConn, current record.Re
 	}
 	for {
 		resp, err := stream.Recv()
-		if err != nil || resp.Canceled { // after a cancellation, the follower's own watch is cancelled too, and reports the reason
+		if err != nil || resp.Canceled { // etcd will also cancel the watch that follows, which reports the reason
 			return 0, err
 		}
 		for _, e := range resp.Events {
