@@ -160,6 +160,9 @@ func TestTrial(t *testing.T) {
 }
 
 func TestTrialOnOtherServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes three minutes for each server")
+	}
 	for name, start := range map[string]func(*testing.T) usedBucket{
 		"MinIO":     func(t *testing.T) usedBucket { return s3Bucket(t, proxyTo(t, s3server.MinIO(t))) },
 		"SeaweedFS": func(t *testing.T) usedBucket { return s3Bucket(t, proxyTo(t, s3server.SeaweedFS(t, false))) },
