@@ -22,7 +22,7 @@ const (
 	backlogPerGiB = 50_000
 	// cheapBacklog costs etcd about a second. A follower always watches that much, because a snapshot leaves a gap in the history.
 	cheapBacklog = 20_000
-	// backlogWithoutRoom is the limit while the disk has no room for a snapshot, so that giving up the watch would stop the backup.
+	// backlogWithoutRoom is the limit while the disk may have no room for a snapshot, so that giving up the watch could stop the backup.
 	backlogWithoutRoom = 100_000
 	// cheapBacklogBytes is about the size of cheapBacklog in a Kubernetes cluster.
 	cheapBacklogBytes = 64 << 20
@@ -33,25 +33,20 @@ const (
 	causeBacklog = "was in a backlog that would have stalled etcd"
 )
 
-// backlogLimit returns the longest backlog to watch, given the room for temporary files.
+// backlogLimit returns the longest backlog to watch, given the room for temporary files. A follower that gives up the watch doesn't return
+// to it, so it must be sure of room for the snapshot and its conversion. With encrypted values, the conversion is as large as the data.
 func backlogLimit(db remote.Database, room int64) record.Revision {
 	breakEven := record.Revision(backlogPerGiB * math.Sqrt(float64(db.Size)/(1<<30)))
-	if !snapshotFits(db, room) {
+	if !db.Fits(room - db.InUse) {
 		return max(breakEven, backlogWithoutRoom)
 	}
 	return max(breakEven, cheapBacklog)
 }
 
-// snapshotFits reports whether there is room for a snapshot and its conversion. The conversion is compressed, and has no history, so it
-// rarely exceeds half of the data.
-func snapshotFits(db remote.Database, room int64) bool {
-	return db.Size+db.InUse/2 <= room
-}
-
-// backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. etcd needs three times as much
-// memory to send them, which is half the database's size.
-func backlogBytesLimit(db remote.Database) int64 {
-	return max(db.Size/6, cheapBacklogBytes)
+// backlogBytesLimit returns the most bytes to watch in a backlog that exceeds cheapBacklog. etcd needs three times as much memory to send
+// them, which is half the database's size. Running out of memory would end etcd, so the limit applies wherever a snapshot has a chance to fit.
+func backlogBytesLimit(db remote.Database, room int64) (limit int64, applies bool) {
+	return max(db.Size/6, cheapBacklogBytes), db.Fits(room)
 }
 
 // A backlogCheck returns a *gapError if a member should not be made to send the revisions between
@@ -82,12 +77,16 @@ func (f *Follower) checkBacklogBytes(ctx context.Context, member *grpc.ClientCon
 		return nil
 	}
 	db, err := remote.ReadDatabase(ctx, member)
-	if err != nil || !snapshotFits(db, f.room()) {
+	if err != nil {
 		return err
+	}
+	limit, applies := backlogBytesLimit(db, f.room())
+	if !applies {
+		return nil
 	}
 	sample, err := sampleBytes(ctx, member, current)
 	sampleIsHuge := isTooLarge(err) || status.Code(err) == codes.DeadlineExceeded
-	if sampleIsHuge || sample*int64(backlog)/sampleRevisions > backlogBytesLimit(db) {
+	if sampleIsHuge || sample*int64(backlog)/sampleRevisions > limit {
 		return &gapError{received + 1, causeBacklog}
 	}
 	return err

@@ -32,8 +32,8 @@ func TestBacklogLimit(t *testing.T) {
 		{0, gib, cheapBacklog},
 		{40 * mib, gib, cheapBacklog},
 		{256 * mib, gib, 25_000},
-		{gib, 3 * gib / 2, 50_000},
-		{gib, 3*gib/2 - 1, backlogWithoutRoom},
+		{gib, 2 * gib, 50_000},
+		{gib, 2*gib - 1, backlogWithoutRoom}, // values that don't compress would leave the conversion no room
 		{40 * mib, 0, backlogWithoutRoom},
 		{9 * gib, 100 * gib, 150_000},
 		{9 * gib, 0, 150_000},
@@ -46,8 +46,17 @@ func TestBacklogLimit(t *testing.T) {
 func TestBacklogBytesLimit(t *testing.T) {
 	const mib = 1 << 20
 	for size, want := range map[int64]int64{0: 64 * mib, 384 * mib: 64 * mib, 1500 * mib: 250 * mib} {
-		got := backlogBytesLimit(remote.Database{Size: size})
+		got, _ := backlogBytesLimit(remote.Database{Size: size}, size)
 		testutil.Equal(t, fmt.Sprintf("the limit for %d MiB", size/mib), got, want)
+	}
+}
+
+// A database that is mostly history converts to almost nothing, so its snapshot succeeds on a disk that barely holds it.
+func TestBacklogBytesLimitAppliesIfTheDownloadFits(t *testing.T) {
+	const size = 300 << 20
+	for room, want := range map[int64]bool{0: false, size - 1: false, size: true, 2 * size: true} {
+		_, got := backlogBytesLimit(remote.Database{Size: size, InUse: size}, room)
+		testutil.Equal(t, fmt.Sprintf("whether the limit applies with room for %d bytes", room), got, want)
 	}
 }
 

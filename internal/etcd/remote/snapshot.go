@@ -43,10 +43,13 @@ func ReadDatabase(ctx context.Context, conn *grpc.ClientConn) (Database, error) 
 	return Database{Size: resp.DbSize, InUse: resp.DbSizeInUse, Quota: resp.DbSizeQuota}, nil
 }
 
+// Fits reports whether a snapshot of the database fits into so many bytes.
+func (d Database) Fits(room int64) bool { return d.Size <= room }
+
 // CheckRoom returns fsutil.ErrNoRoom unless a snapshot of the database fits into dir.
 func (d Database) CheckRoom(dir string) error {
 	room, err := fsutil.RoomIn(dir)
-	if err != nil || d.Size <= room {
+	if err != nil || d.Fits(room) {
 		return err
 	}
 	return fmt.Errorf("a snapshot of etcd needs %s, and %s are usable: %w", text.Size(d.Size), text.Size(room), fsutil.ErrNoRoom)
