@@ -75,20 +75,30 @@ func (s *scene) awaitFinding(text string, flags ...string) (got status) {
 	return got
 }
 
-// follow waits for a finding that mentions text, and runs its command once, in a shell whose variables name another
-// cluster.
+// follow waits for a finding that mentions text, and runs its command. An elector that takes office meanwhile writes cluster.json, and the
+// command then asks to be repeated. Only in that case does follow run it a second time.
 func (s *scene) follow(text string, flags ...string) {
 	s.t.Helper()
 	got := s.awaitFinding(text, flags...)
+	out, err := s.runAdvice(got)
+	if err != nil && strings.Contains(out, "it was changed concurrently") {
+		out, err = s.runAdvice(got)
+	}
+	if err != nil {
+		s.t.Fatalf("%v\n%v: %s", got.Findings[0], err, out)
+	}
+}
+
+// runAdvice runs the first finding's command, in a shell whose variables name another cluster.
+func (s *scene) runAdvice(got status) (output string, _ error) {
 	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", `netsyctl() { "$0" "$@"; }; `+got.Findings[0].Command, tools.Path(s.t, "netsyctl"))
 	cmd.Dir, cmd.Stdin = s.cwd, strings.NewReader(got.ClusterID+"\n")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.cwd, "NETSY_CONTEXT=other", "NETSY_BUCKET=" + filepath.Join(s.cwd, "other")}
 	for name, value := range s3server.Env() {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Fatalf("%v\n%v: %s", got.Findings[0], err, out)
-	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
 }
 
 // isWhole checks that the nodes serve every acknowledged key and accept writes, that the bucket can be restored, and
