@@ -140,6 +140,7 @@ func TestVersion(t *testing.T) {
 		{"git init -q; git add .; " + commit + "; git tag v1.9.2", `v1\.9\.2`},
 		{"echo >> CHANGELOG.md", `v1\.9\.2-dirty`},
 		{commit, `v1\.10\.0-dev\.g[0-9a-f]{8}`},
+		{"sed -i s/Unreleased/1.9.3/ CHANGELOG.md; " + commit, `v1\.9\.3-dev\.g[0-9a-f]{8}`},
 	} {
 		got := output(t, "sh", "-euc", `cd "$0"; `+step.command+"; sh deploy/packages/version.sh", dir)
 		if !regexp.MustCompile("^" + step.want + "\n$").MatchString(got) {
