@@ -5,10 +5,16 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
 )
+
+func TestMain(m *testing.M) {
+	testutil.UnsetSettings()
+	m.Run()
+}
 
 func TestExitStatus(t *testing.T) {
 	wrong, missing := config.Problem{Message: "wrong"}, config.Problem{Message: "missing", Delivered: true}

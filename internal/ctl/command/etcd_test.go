@@ -11,6 +11,11 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
+func TestMain(m *testing.M) {
+	testutil.UnsetSettings()
+	m.Run()
+}
+
 func TestEtcdFlagsAndVariables(t *testing.T) {
 	for _, c := range []struct{ variables, flags, want string }{
 		{"", "", "which etcd?"},

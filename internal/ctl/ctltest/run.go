@@ -31,9 +31,7 @@ const (
 
 // Main runs a package's tests without the caller's netsyctl settings, and checks for leaked goroutines.
 func Main(m *testing.M) {
-	for _, name := range []string{"NETSY_CONFIG", "NETSY_CONTEXT", "NETSY_TLS_CA", "NETSY_TLS_CERT", "NETSY_TLS_KEY"} {
-		os.Unsetenv(name)
-	}
+	testutil.UnsetSettings()
 	os.Setenv("NETSY_CONTEXTS", os.DevNull+".none")
 	goleak.VerifyTestMain(m)
 }
