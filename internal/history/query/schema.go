@@ -3,6 +3,7 @@ package query
 import (
 	_ "embed"
 	"encoding/json"
+	"slices"
 	"sync"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -31,3 +32,9 @@ var loadSchema = sync.OnceValues(func() (s schema, err error) {
 	err = json.Unmarshal(schemaFile, &s)
 	return s, err
 })
+
+// HasStatus reports whether a kind that is stored as protobuf is known to have a status.
+func HasStatus(apiVersion, kind string) bool {
+	s, _ := loadSchema() // without a schema, no kind is known
+	return slices.ContainsFunc(s.Messages[s.Kinds[apiVersion+" "+kind]], func(f schemaField) bool { return f.Name == "status" })
+}

@@ -291,24 +291,6 @@ func TestRangeDeletionBeginsABurst(t *testing.T) {
 	}
 }
 
-func TestWriteStands(t *testing.T) {
-	object := func(resource, uid string, generation int64) facts {
-		return facts{exists: true, key: kube.Key{Resource: resource}, object: kube.Object{UID: uid, Generation: generation}}
-	}
-	writes := map[string]ownWrite{"key": {last: 5}, "object": {last: 5, uid: "a", generation: 1}, "deletion": {last: 5, deleted: true}}
-	for name, w := range writes {
-		for change, now := range map[string]facts{
-			"gone": {}, "value": {exists: true}, "status": object("jobs", "a", 1), "spec": object("jobs", "a", 2),
-			"replaced": object("jobs", "b", 1), "data": object("secrets", "a", 1),
-		} {
-			want := name == "deletion" && change == "gone" || name == "object" && change == "status"
-			if w.stands(now, 6) != want || w.stands(now, 5) != (w.deleted != now.exists) {
-				t.Errorf("%s, then %s", name, change)
-			}
-		}
-	}
-}
-
 func FuzzRevisions(f *testing.F) {
 	f.Add(revisionsOf([]record.Revision{9, 3, 4, 5}).String())
 	f.Fuzz(func(t *testing.T, text string) {

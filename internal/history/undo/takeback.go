@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
-	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -16,8 +17,7 @@ import (
 type ownWrite struct {
 	first, last record.Revision
 	deleted     bool
-	uid         string
-	generation  int64
+	content     content
 }
 
 // ReadWrites returns the state that reverses the given writes: each affected key as it was just before being written.
@@ -46,9 +46,9 @@ func (s *State) readWrites(ctx context.Context, src replay.Source, writes Revisi
 			if r.Sub > 0 || r.Lease != 0 || record.IsReserved(r.Key) {
 				return fmt.Errorf("no undo or import has written revision %d: check the revisions and the cluster", r.Revision)
 			}
-			o, _ := kube.ParseObject(r.Value)
+			written := contentOf(factsOf(string(r.Key), r.Value, 0), r.Value)
 			first := cmp.Or(s.writes[string(r.Key)].first, r.Revision)
-			s.writes[string(r.Key)] = ownWrite{first, r.Revision, r.Deleted, o.UID, o.Generation}
+			s.writes[string(r.Key)] = ownWrite{first, r.Revision, r.Deleted, written}
 			return nil
 		},
 	})
@@ -67,17 +67,12 @@ func (s *State) readWrites(ctx context.Context, src replay.Source, writes Revisi
 	return s.finish()
 }
 
-// stands reports whether a key is unchanged since the write. Status changes are ignored, because controllers update an
-// object's status as soon as it is restored. Only changes to the spec count, or changes to the data for an object
-// without a status.
-func (w ownWrite) stands(now facts, modified record.Revision) bool {
-	switch {
-	case w.deleted || !now.exists:
-		return w.deleted && !now.exists
-	case modified == w.last:
-		return true
+// stands reports whether nobody has edited a key since the write. present is nil if the key doesn't exist.
+func (w ownWrite) stands(now facts, present *mvccpb.KeyValue) bool {
+	if w.deleted || present == nil {
+		return w.deleted && present == nil
 	}
-	return w.uid != "" && w.uid == now.object.UID && w.generation == now.object.Generation && !holdsData(now.key)
+	return record.Revision(present.ModRevision) == w.last || w.content.matches(contentOf(now, present.Value))
 }
 
 // decideTakeBack returns the action that reverses an earlier write to a key, or the reason why the key is skipped.

@@ -58,17 +58,25 @@ func withField(value []byte, field protowire.Number, content []byte) []byte {
 	return slices.Concat(protobufMagic, envelope(value).with(unknownRaw, body(value).with(field, content)))
 }
 
-func (m message) with(field protowire.Number, content []byte) []byte {
-	return protowire.AppendBytes(protowire.AppendTag(m.without(field), field, protowire.BytesType), content)
+// with replaces the content of a field. It keeps the fields in ascending order, as kube-apiserver writes them.
+func (m message) with(field protowire.Number, content []byte) message {
+	before := m.filter(func(num protowire.Number, _ message) bool { return num < field })
+	after := m.filter(func(num protowire.Number, _ message) bool { return num > field })
+	return slices.Concat(before, protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), content), after)
 }
 
-func (m message) without(field protowire.Number) (kept []byte) {
+func (m message) without(field protowire.Number) message {
+	return m.filter(func(num protowire.Number, _ message) bool { return num != field })
+}
+
+// filter returns the fields that keep accepts. It passes each as a message that has only that field.
+func (m message) filter(keep func(protowire.Number, message) bool) (kept message) {
 	for {
 		num, _, n := protowire.ConsumeField(m)
 		if n < 0 {
 			return kept
 		}
-		if num != field {
+		if keep(num, m[:n]) {
 			kept = append(kept, m[:n]...)
 		}
 		m = m[n:]

@@ -144,6 +144,7 @@ func FuzzObject(f *testing.F) {
 		}
 		kube.ParseObject(value)
 		kube.Deleting(value)
+		kube.Content(value, true)
 		kube.Data(value)
 		kube.JobExpiry(value)
 		kube.Reclaimed(kube.Retained(value))
