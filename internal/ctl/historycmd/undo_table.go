@@ -72,6 +72,7 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	if len(o.Others) > 0 {
 		fmt.Fprintln(w, "\nThe latest other deletions, which this plan leaves as they are:")
 		deletionsTable(w, o.Others)
+		fmt.Fprintln(w, "To undo several at once, give --deletion a range of revisions, such as 4711-4790.")
 	}
 	o.warningLines(w, limit)
 }

@@ -203,33 +203,43 @@ func (b burst) last() *removal { return b[len(b)-1] }
 
 func (b burst) span() Span { return Span{b[0].began.Revision, b.last().began.Revision} }
 
-// takes reports whether the removal r belongs to the burst b. The caller has checked that there is no pause between
-// them.
+// takes reports whether the removal of an object belongs to b, although it has a later revision. The caller has checked
+// that there is no pause between them.
 func (b burst) takes(r *removal) bool {
 	first := b[0]
 	switch {
-	case r.began.Revision == b.last().began.Revision:
-		return true
 	case r.empties() || first.empties() || r.uninstall || first.uninstall:
 		return false
-	case r.bulk:
-		return first.bulk
+	case r.bulk || first.bulk:
+		return r.bulk && first.bulk
 	}
 	return r.created < first.began.Revision // otherwise steady churn would form one endless burst
 }
 
 // bursts groups removals, which must be sorted by start revision. The burst that ends last comes first.
+//
+// Only Kubernetes' objects are joined across revisions, because kubectl deletes them one by one. Nothing tells another
+// application's mistake from its routine deletions, such as those of finished jobs, which must not come back.
 func bursts(removals []*removal) (all []burst) {
-	open := 0 // the bursts before this index have ended
-	for _, r := range removals {
-		ended := func(b burst) bool { return !within(burstPause, b.last().began, r.began) }
-		for open < len(all) && ended(all[open]) {
-			open++
+	var (
+		open    []int // the indexes of the bursts of objects that have not ended
+		current int   // the index of the previous removal's burst
+	)
+	for i, r := range removals {
+		if i > 0 && r.began.Revision == removals[i-1].began.Revision {
+			all[current] = append(all[current], r)
+			continue
 		}
-		if i := slices.IndexFunc(all[open:], func(b burst) bool { return !ended(b) && b.takes(r) }); i >= 0 {
-			all[open+i] = append(all[open+i], r)
-		} else {
-			all = append(all, burst{r})
+		open = slices.DeleteFunc(open, func(b int) bool { return !within(burstPause, all[b].last().began, r.began) })
+		isObject := r.kube.Name != ""
+		if taker := slices.IndexFunc(open, func(b int) bool { return isObject && all[b].takes(r) }); taker >= 0 {
+			current = open[taker]
+			all[current] = append(all[current], r)
+			continue
+		}
+		current, all = len(all), append(all, burst{r})
+		if isObject {
+			open = append(open, current)
 		}
 	}
 	slices.SortFunc(all, func(a, b burst) int { return cmp.Compare(b.span().Last, a.span().Last) })

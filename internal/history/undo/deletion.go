@@ -227,7 +227,7 @@ func (f *finder) fill(s *State) {
 		err.Causes = nil // f.warnings has them
 		s.Warnings = append(s.Warnings, err.Error())
 	}
-	if f.touchesUntimed() {
+	if isObject := f.chosen[0].kube.Name != ""; isObject && f.touchesUntimed() {
 		s.Warnings = append(s.Warnings, "the times of the writes around this deletion are unknown, because they come from "+
 			"a catch-up with etcd or an import. So the same command may have deleted more: check the other deletions, "+
 			"and give --deletion a range of revisions to undo several")

@@ -154,13 +154,13 @@ func TestReadDeletion(t *testing.T) {
 			"namespaces/n record/v1=enc roles/n/r=app record/v1=enc record/v1=longer ~namespaces/n -roles/n/r -record/v1 -namespaces/n",
 			inN, "[app.v1@3 n@1 r@1]"},
 		"one key":      {"/k/a /k/ab -/k/a /k/a /k/a -/k/a -/k/ab", sel{Object: "/k/a"}, "[a@2]"},
-		"a prefix":     {"/k/old /k/a /k/b /k/c /l/d -/k/old . . -/k/a -/l/d -/k/b . -/k/c", sel{Prefix: "/k/"}, "[a@1 b@1 c@1]"},
-		"steady churn": {"/k/a -/k/a /k/b -/k/b /k/c -/k/c", sel{Prefix: "/k/"}, "[c@1]"},
+		"a prefix":     {"/k/a /k/b /l/c -/k/a -/k/b -/l/c", sel{Prefix: "/k/"}, "[b@1]"},
+		"steady churn": {"jobs/n/a -jobs/n/a jobs/n/b -jobs/n/b jobs/n/c -jobs/n/c", inN, "[c@1]"},
 		"no deletion":  {"/k/a /k/a", sel{Prefix: "/k/"}, "has no deletion"},
 		"two clusters": {"/a/jobs/n/a /b/jobs/n/a -/a/jobs/n/a . . . . -/b/jobs/n/a", inN, "choose one with --prefix"},
 
-		"a catch-up":               {"/k/a /k/b [ -/k/a -/k/b ]", sel{Prefix: "/k/"}, "[b@1]"},
-		"just after a catch-up":    {"/k/a /k/b [ -/k/a ] -/k/b", sel{Prefix: "/k/"}, "[b@1]"},
+		"a catch-up":               {"jobs/n/a jobs/n/b [ -jobs/n/a -jobs/n/b ]", inN, "[b@1]"},
+		"just after a catch-up":    {"jobs/n/a jobs/n/b [ -jobs/n/a ] -jobs/n/b", inN, "[b@1]"},
 		"a password in a catch-up": {"[ secrets/n/s=enc secrets/n/s=longer -secrets/n/s ]", inN, "[s@2]"},
 		"a Job in a catch-up":      {"jobs/n/a=expired [ -jobs/n/a ]", inN, "[a@1]"},
 		"a namespace in a catch-up": {
@@ -206,7 +206,9 @@ func TestList(t *testing.T) {
 	for _, d := range l.Deletions {
 		got = append(got, fmt.Sprint(d.Selection, ": ", d.Keys, " ", comesBack(t, b, d.Selection, d.Span)))
 	}
-	want := []string{`the prefix "/k/x/": 2 [a@1 b@1]`, `"deployments/web" in namespace "m": 2 [rs@1 web@1]`, `namespace "n": 2 [a@1 n@1]`}
+	want := []string{
+		`"/k/x/b": 1 [b@1]`, `"/k/x/a": 1 [a@1]`, `"deployments/web" in namespace "m": 2 [rs@1 web@1]`, `namespace "n": 2 [a@1 n@1]`,
+	}
 	if err != nil || !slices.Equal(got, want) || l.Routine != 3 {
 		t.Errorf("%q, %d routine, %v", got, l.Routine, err)
 	}
@@ -250,13 +252,14 @@ func TestRestOfTheCommand(t *testing.T) {
 
 func TestUnknownTimesAreReported(t *testing.T) {
 	for script, want := range map[string]bool{
-		"/k/a /k/b -/k/a -/k/b":           false,
-		"/k/a /k/b [ -/k/a -/k/b ]":       true,
-		"/k/a /k/b [ -/k/a ] -/k/b":       true,
-		"/k/a /k/b [ -/k/a ] . . . -/k/b": false,
+		"jobs/n/a jobs/n/b -jobs/n/a -jobs/n/b":           false,
+		"jobs/n/a jobs/n/b [ -jobs/n/a -jobs/n/b ]":       true,
+		"jobs/n/a jobs/n/b [ -jobs/n/a ] -jobs/n/b":       true,
+		"jobs/n/a jobs/n/b [ -jobs/n/a ] . . . -jobs/n/b": false,
+		"/k/a /k/b [ -/k/a -/k/b ]":                       false,
 	} {
 		src := replay.Source{Store: play(t, script).Store}
-		s, err := ReadDeletion(t.Context(), src, query.Selection{Prefix: "/k/"}, Span{}, "")
+		s, err := ReadDeletion(t.Context(), src, query.Selection{Prefix: "/"}, Span{}, "")
 		testutil.Must(t, err)
 		testutil.Equal(t, script, strings.Contains(fmt.Sprint(s.Warnings), "catch-up"), want)
 		testutil.Must(t, s.Close())
@@ -281,13 +284,33 @@ func TestRestOfTheNamespace(t *testing.T) {
 	}
 }
 
-// A single-key deletion is not grouped with a range deletion that immediately follows it.
-func TestRangeDeletionBeginsABurst(t *testing.T) {
-	at := func(rev record.Revision, bulk bool) *removal {
-		return &removal{began: replay.Point{Revision: rev, Time: time.Unix(1, 0)}, bulk: bulk}
-	}
-	if all := bursts([]*removal{at(5, false), at(6, true), at(6, true), at(7, true)}); len(all) != 2 || all[0].span() != (Span{6, 7}) {
-		t.Error(all)
+// Each word is a revision within the same second, and each letter a removal in it: "o" of an object, and "k" of another key.
+func TestBursts(t *testing.T) {
+	for script, want := range map[string]string{
+		"o o o":     "[1-3]",
+		"k k k":     "[3 2 1]",
+		"kk k k":    "[3 2 1]",
+		"kk kk":     "[2 1]",
+		"o k o":     "[1-3 2]",
+		"ok ko":     "[2 1]",
+		"o oo oo o": "[1-4 2-3]",
+		"oo o":      "[2 1]",
+	} {
+		var removals []*removal
+		for i, word := range strings.Fields(script) {
+			for _, letter := range word {
+				r := &removal{began: replay.Point{Revision: record.Revision(i + 1), Time: time.Unix(1, 0)}, bulk: len(word) > 1}
+				if letter == 'o' {
+					r.kube.Name = "object"
+				}
+				removals = append(removals, r)
+			}
+		}
+		var spans []Span
+		for _, b := range bursts(removals) {
+			spans = append(spans, b.span())
+		}
+		testutil.Equal(t, script, fmt.Sprint(spans), want)
 	}
 }
 
