@@ -27,13 +27,24 @@ const (
 type maintenance struct {
 	*Follower
 	checker    *scrub.Checker
+	oddMember  error // how etcd's members differed when they were last compared, or nil
 	compareErr error
 	retryAt    time.Time
 }
 
 func (f *Follower) runMaintenance(ctx context.Context) {
 	m := maintenance{Follower: f, checker: f.newChecker()}
-	for wait.For(ctx, f.o.UpkeepInterval) == nil {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.becameWriter: // the first pass is minutes away, and until then status would call any member's data healthy
+			if err := m.compareMembers(ctx); err != nil {
+				f.noteUpkeep(err)
+			}
+			continue
+		case <-time.After(f.o.UpkeepInterval):
+		}
 		if r := f.Report(); r.Writer != f.id || r.Damaged {
 			continue
 		}
@@ -54,19 +65,34 @@ func (f *Follower) runMaintenance(ctx context.Context) {
 // stopsCopying reports whether copying must not go on after an error of the maintenance.
 func stopsCopying(err error) bool { return errors.Is(err, errDamaged) || errors.Is(err, ErrDiverged) }
 
-// pass always checks the bucket. It compares and compacts only if etcd was recently seen with the same
-// history, so that retention can't delete the last backup of an etcd that is lost, or has been restored.
+// pass always checks the bucket. It compares and compacts only if etcd was recently seen with the same history on all
+// members, so that retention can't delete the last good backup of an etcd that is lost, restored or corrupt.
 func (m *maintenance) pass(ctx context.Context) error {
 	checkErr := checkRestorable(ctx, m.checker, m.o.Store, m.Report().Revision)
 	if stopsCopying(checkErr) || !m.etcdIsConfirmed() {
-		return checkErr
+		return errors.Join(checkErr, m.oddMember)
 	}
 	membersErr := m.renewMembers(ctx)
+	if err := m.compareMembers(ctx); err != nil {
+		return errors.Join(checkErr, membersErr, err)
+	}
 	compareErr := m.compareIfDue(ctx)
 	if stopsCopying(compareErr) {
 		return compareErr
 	}
 	return errors.Join(checkErr, membersErr, compareErr, m.compact(ctx))
+}
+
+// compareMembers returns an error from when etcd's members are seen to differ, until they are seen to agree. The follower
+// copies from one member, and may therefore lack writes that the others serve.
+func (m *maintenance) compareMembers(ctx context.Context) error {
+	switch err := m.o.Etcd.CheckRevisions(ctx); {
+	case err == nil:
+		m.oddMember = nil
+	case errors.Is(err, remote.ErrMembersDiffer) && m.oddMember == nil: // the first message stays, so that it is logged once
+		m.oddMember = fmt.Errorf("the bucket may have the wrong data, because %w", err)
+	}
+	return m.oddMember
 }
 
 func (m *maintenance) renewMembers(ctx context.Context) error {

@@ -61,6 +61,7 @@ func (f *Follower) noteUpkeep(err error) {
 	before := f.note(func(r *followed.Report) { r.UpkeepError = message(err) })
 	if err != nil && before.UpkeepError != message(err) {
 		f.o.Logger.Warn("the bucket's upkeep has failed", "event", logevent.EtcdFollowFailed, "error", message(err))
+		signal(f.reportDue)
 	}
 }
 
@@ -82,6 +83,7 @@ func (f *Follower) noteWriter(doc registry.Cutover) {
 	before := f.note(func(r *followed.Report) { r.By, r.Writer, r.Interval, r.Record = f.o.Name, f.id, f.o.Interval, doc })
 	if before.Writer == "" {
 		f.announced = starting
+		signal(f.becameWriter)
 		signal(f.reportDue)
 	}
 }

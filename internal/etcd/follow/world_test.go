@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -55,6 +56,8 @@ type world struct {
 	bucket *memstore.Store
 	dir    string
 	began  time.Time
+
+	otherMembers map[string]*bufconn.Listener // by address; any other address leads to the first member
 
 	bucketDown atomic.Bool
 	etcdDown   atomic.Bool
@@ -146,7 +149,9 @@ func (p *process) start() *process {
 	w := p.w
 	w.processes = append(w.processes, p)
 	server, port := p.serveEtcd()
-	dial := func(ctx context.Context, _ string) (net.Conn, error) { return port.DialContext(ctx) }
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		return cmp.Or(w.otherMembers[address], port).DialContext(ctx)
+	}
 	etcd, err := remote.New(remote.Config{Endpoints: []string{"http://127.0.0.1:2379"}, Dialer: dial})
 	testutil.Must(w, err)
 	ctx, cancel := context.WithCancel(context.Background())

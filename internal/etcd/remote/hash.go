@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -32,23 +31,12 @@ const (
 // A member applies no write while it hashes. So CheckHashes asks one member at a time, and first calls
 // announce with a warning for the operator. Nothing may call it unattended.
 func (c *Client) CheckHashes(ctx context.Context, announce func(format string, args ...any)) error {
-	own, err := New(c.config) // Members adds endpoints to its client, and c's list must not grow with each call
-	if err != nil {
-		return err
-	}
-	defer own.Close()
-	own.clusterID.Store(c.ClusterID())
-	own.expects.Store(c.expects.Load())
-	members, err := own.Members(ctx)
-	if err != nil {
-		return err
-	}
-	return CheckHashes(ctx, members, announce)
+	return c.withVoters(ctx, func(members []Member) error { return CheckHashes(ctx, members, announce) })
 }
 
 // CheckHashes is like Client.CheckHashes, for the result of Client.Members.
 func CheckHashes(ctx context.Context, members []Member, announce func(format string, args ...any)) (err error) {
-	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Endpoint == nil || m.Learner })
+	members = reachedVoters(members)
 	if len(members) < 2 {
 		return nil
 	}

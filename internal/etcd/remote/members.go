@@ -48,6 +48,35 @@ func (m Member) Forwarded() bool {
 // Members lists the members by name, and looks for each at its advertised URLs and at the
 // configured ones. From then on the Client uses all that it has found.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {
+	return c.listMembers(ctx, func(listed *pb.Member) Member {
+		m := c.find(ctx, listed)
+		m.openPeerURL = c.findPeerPort(ctx, m)
+		return m
+	})
+}
+
+// withVoters calls use with the voting members that this machine reaches. They have connections of their own, because
+// finding a member adds an endpoint, and c's list must not grow with each call.
+func (c *Client) withVoters(ctx context.Context, use func([]Member) error) error {
+	own, err := New(c.config)
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	own.clusterID.Store(c.ClusterID())
+	own.expects.Store(c.expects.Load())
+	members, err := own.listMembers(ctx, func(listed *pb.Member) Member { return own.find(ctx, listed) })
+	if err != nil {
+		return err
+	}
+	return use(reachedVoters(members))
+}
+
+func reachedVoters(members []Member) []Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Endpoint == nil || m.Learner })
+}
+
+func (c *Client) listMembers(ctx context.Context, find func(*pb.Member) Member) ([]Member, error) {
 	list, err := pb.NewClusterClient(c.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
 		return nil, fmt.Errorf("listing etcd's members: %w", err)
@@ -55,7 +84,7 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	members := make([]Member, len(list.Members))
 	var searches sync.WaitGroup
 	for i, listed := range list.Members {
-		searches.Go(func() { members[i] = c.find(ctx, listed) })
+		searches.Go(func() { members[i] = find(listed) })
 	}
 	searches.Wait()
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
@@ -75,17 +104,22 @@ func (c *Client) find(ctx context.Context, listed *pb.Member) Member {
 			m.Err = err
 		}
 	}
+	return m
+}
+
+// findPeerPort returns a member's peer URL if this machine reaches it, and otherwise "".
+func (c *Client) findPeerPort(ctx context.Context, m Member) string {
 	if m.Endpoint == nil || len(m.PeerURLs) == 0 {
-		return m
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	peer := m.PeerURLs[0]
 	leadsElsewhere := isLocal(peer) && !isLocal(m.Endpoint.URL)
-	if !leadsElsewhere && c.config.tryDial(ctx, peer) == nil {
-		m.openPeerURL = peer
+	if leadsElsewhere || c.config.tryDial(ctx, peer) != nil {
+		return ""
 	}
-	return m
+	return peer
 }
 
 // searchOrder prefers advertised URLs, because a configured one may be a load balancer's. But an
