@@ -37,28 +37,26 @@ func TestThrottling(t *testing.T) {
 		within   time.Duration
 		refusals int64
 	}{
-		// The job must slow down, or it fails, and crowds out the commits.
+		// A background job must slow down, or it crowds out the commits.
 		{"a merge under SlowDown", limit(100, named), merging, time.Minute, 400},
-		{"a merge behind a proxy's rate limit", limit(100, plain), merging, time.Minute, 400},
-		{"a merge under a low limit that is named", limit(20, named), merging, 4 * time.Minute, 400},
+		{"a merge under a low limit", limit(20, named), merging, 4 * time.Minute, 400},
 		{"the writes, while chunks are freed under SlowDown", limit(240, named), freeingChunks, time.Minute, 400},
-		{"the writes, while chunks are freed behind a proxy's rate limit", limit(240, plain), freeingChunks, time.Minute, 400},
-		{"a replacement's start under SlowDown", limit(100, named), loading, time.Minute, 400},
-		{"a restore or an undo under SlowDown", limit(100, named), restoring, time.Minute, 400},
 		{"the writes, while a person verifies the bucket under SlowDown", limit(20, named), verifying, 10 * time.Minute, 400},
 
-		// The job must not slow down much, because the bucket refuses the same share of requests at any rate.
-		{"a merge that keeps up behind a broken gateway", buckettest.BrokenGateway, merging, 40 * time.Second, anyNumber},
+		// No job may slow down, because the bucket refuses the same share of requests at any rate.
+		{"a merge behind a broken gateway", buckettest.BrokenGateway, merging, 6 * time.Second, anyNumber},
 		{"a replacement's start behind a broken gateway", buckettest.BrokenGateway, loading, 3 * time.Second, anyNumber},
 		{"a restore or an undo behind a broken gateway", buckettest.BrokenGateway, restoring, 3 * time.Second, anyNumber},
 		{"a person's verification behind a broken gateway", buckettest.BrokenGateway, verifying, 6 * time.Second, anyNumber},
+		{"a replacement's start after five seconds of SlowDown", slowDownFor(5 * time.Second), loading, 8 * time.Second, anyNumber},
 
-		// The job must recover quickly from refusals that its own rate didn't cause.
-		{"a replacement's start after five seconds of SlowDown", slowDownFor(5 * time.Second), loading, 15 * time.Second, anyNumber},
-
-		// A start and a restore can't tell a proxy's rate limit from a broken gateway. They must finish, but may crowd others out.
-		{"a replacement's start behind a proxy's rate limit", limit(100, plain), loading, time.Minute, anyNumber},
-		{"a restore or an undo behind a proxy's rate limit", limit(100, plain), restoring, time.Minute, anyNumber},
+		// These don't slow down. They must finish, but may crowd others out.
+		{"a replacement's start under SlowDown", limit(100, named), loading, time.Minute, anyNumber},
+		{"a restore or an undo under SlowDown", limit(100, named), restoring, time.Minute, anyNumber},
+		{"a merge behind a rate limit that answers 503", limit(100, plain), merging, time.Minute, anyNumber},
+		{"freeing behind a rate limit that answers 503", limit(240, plain), freeingChunks, time.Minute, anyNumber},
+		{"a replacement's start behind a rate limit that answers 503", limit(100, plain), loading, time.Minute, anyNumber},
+		{"a restore or an undo behind a rate limit that answers 503", limit(100, plain), restoring, time.Minute, anyNumber},
 	} {
 		t.Run(c.protects, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

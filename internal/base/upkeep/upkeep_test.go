@@ -102,3 +102,30 @@ func TestOnlyThrottledUpkeepIsRepeated(t *testing.T) {
 		}
 	})
 }
+
+// The bucket refuses every fourth request, at any rate.
+func TestOnlyAThrottledBackgroundJobSlowsDown(t *testing.T) {
+	for name, c := range map[string]struct {
+		begin     func(context.Context) context.Context
+		refusal   error
+		slowsDown bool
+	}{
+		"a background job under SlowDown":  {Job, ErrThrottled, true},
+		"a background job under plain 503": {Job, ErrMaybeThrottled, false},
+		"attended work under SlowDown":     {Attended, ErrThrottled, false},
+		"attended work under plain 503":    {Attended, ErrMaybeThrottled, false},
+		"a part of a background job":       {func(ctx context.Context) context.Context { return Attended(Job(ctx)) }, ErrThrottled, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			requests := 0
+			took, err := run(c.begin(t.Context()), 1000, func() error {
+				if requests++; requests%4 == 0 {
+					return c.refusal
+				}
+				return nil
+			})
+			testutil.Must(t, err)
+			testutil.Equal(t, name+" slows down", took > 10*time.Second, c.slowsDown)
+		})
+	}
+}

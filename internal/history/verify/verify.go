@@ -59,7 +59,7 @@ const attempts = 4
 //
 // Run keeps two or three small entries in memory for each live key.
 func Run(ctx context.Context, o Options) (Report, error) {
-	ctx = upkeep.Attended(ctx)
+	ctx = upkeep.Job(ctx) // it reads the whole bucket, and must leave a running cluster room for its commits
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
