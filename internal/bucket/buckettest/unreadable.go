@@ -14,7 +14,7 @@ import (
 // Symptoms are the ways in which a store fails to deliver an object whose disks it has lost.
 var Symptoms = map[string]fault.Fault{
 	"a 500": fault.Fail(objectstore.ErrUnavailable),
-	"SlowDownRead": func(_ context.Context, r *fault.Request, _ fault.Next) (fault.Response, error) {
+	"SlowDown": func(_ context.Context, r *fault.Request, _ fault.Next) (fault.Response, error) {
 		return fault.Response{}, objectstore.Errorf(objectstore.ErrUnavailable, r.Op, r.Key, "%w", upkeep.ErrThrottled)
 	},
 	"a download that breaks off": breakOff,

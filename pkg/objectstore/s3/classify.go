@@ -99,7 +99,8 @@ var codes = map[string]meaning{
 	"NoSuchBucket":       {objectstore.ErrPermanent, provider.NoBucket},
 	"InvalidObjectState": {objectstore.ErrPermanent, provider.Archived},
 
-	"SlowDown": throttled, "SlowDownRead": throttled, "SlowDownWrite": throttled, "TooManyRequests": throttled, "Throttling": throttled,
+	// Despite their names, MinIO's SlowDownRead and SlowDownWrite mean that too few of an object's drives are left.
+	"SlowDown": throttled, "TooManyRequests": throttled, "Throttling": throttled,
 	"ThrottlingException": throttled, "RequestLimitExceeded": throttled, "BandwidthLimitExceeded": throttled,
 	"ErrTooManyRequest": throttled, "ErrRequestBytesExceed": throttled, // SeaweedFS
 

@@ -116,6 +116,8 @@ func TestThrottlingIsMarked(t *testing.T) {
 		{status: 500}: nil,
 		{status: 503}: upkeep.ErrMaybeThrottled,
 		{status: 503, code: "ServiceUnavailable"}:    upkeep.ErrMaybeThrottled, // the SDK's code for an empty body
+		{status: 503, code: "SlowDownRead"}:          upkeep.ErrMaybeThrottled, // MinIO has lost the object
+		{status: 503, code: "SlowDownWrite"}:         upkeep.ErrMaybeThrottled,
 		{status: 503, code: "SlowDown"}:              upkeep.ErrThrottled,
 		{status: 503, code: "ErrTooManyRequest"}:     upkeep.ErrThrottled,
 		{status: 503, code: "ErrRequestBytesExceed"}: upkeep.ErrThrottled,
