@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -378,3 +380,18 @@ func TestMergeDropsItsBaseWhenTheDiskFills(t *testing.T) {
 
 func plenty(*os.File) int64 { return 1 << 40 }
 func noRoom(*os.File) int64 { return 0 }
+
+func TestMergeEndsAtTheChunkThatWasLastAtItsStart(t *testing.T) {
+	st, h := memstore.New(time.Now), newHistory(1).put("a", "1").put("b", "1")
+	h.chunks(t, st, 0, 1)
+	atStart := h.last()
+	plantSnapshot(t, st, 0, h.recs[:len(h.recs)-1])
+	var once sync.Once
+	busy := fault.New(st, fault.If(fault.Ops(objectlog.SnapshotPrefix, "get"), fault.Hook(func(*fault.Request) {
+		once.Do(func() { h.put("c", "1").chunks(t, st, atStart, 1) })
+	})))
+	_, info, err := merged(t, busy, MergeOptions{Base: atStart - 1})
+	testutil.Must(t, err)
+	testutil.Equal(t, "the last revision of the history", h.last(), atStart+1)
+	testutil.Equal(t, "the last revision of the snapshot", info.Last.Revision, atStart)
+}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -272,5 +273,27 @@ func TestNewestIntact(t *testing.T) {
 	found, header, ok, err := s.NewestIntact(t.Context())
 	if err != nil || !ok || found.Revision != 7 || header.Purged != 4 {
 		t.Errorf("%+v %+v %t %v", found, header, ok, err)
+	}
+}
+
+// Each failed attempt outlasts the time in which other requests are repeated.
+func TestSlowRangeGetsThreeAttempts(t *testing.T) {
+	for failures, readable := range map[int]bool{rangeAttempts - 1: true, rangeAttempts: false} {
+		for _, offset := range []int64{0, 100} {
+			synctest.Test(t, func(t *testing.T) {
+				st, h := memstore.New(time.Now), longHistory(50)
+				plantSnapshot(t, st, 0, h.recs)
+				breakOff := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+					time.Sleep(time.Minute)
+					return fault.Fail(objectstore.ErrUnavailable)(ctx, r, next)
+				}
+				isTheRange := func(r *fault.Request) bool { return r.Key == objectlog.SnapshotKey(h.last()) && r.Offset == offset }
+				slow := fault.New(st, fault.Nth(isTheRange, 1, failures, breakOff))
+				_, _, err := readAll(t.Context(), smallRanges(t, slow, 100), h.last())
+				if (err == nil) != readable || objectlog.Inaccessible(err) == readable {
+					t.Errorf("after %d failures at offset %d, the error is %v; want it readable: %t", failures, offset, err, readable)
+				}
+			})
+		}
 	}
 }
