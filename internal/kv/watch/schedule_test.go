@@ -38,11 +38,38 @@ func TestStreamsShareOneRound(t *testing.T) {
 			}
 		})
 		testutil.Equal(r.t, "the number of steps", len(steps), watches)
-		// The first watch of each stream was its only replay, and so takes turns with the round.
-		testutil.Equal(r.t, "the first steps", fmt.Sprint(steps[:4]), "[4 3 5 28]")
-		if !slices.IsSorted(steps[4:]) {
+		// The first watch of each stream was its only replay, and so goes first.
+		testutil.Equal(r.t, "the first steps", fmt.Sprint(steps[:2]), "[3 28]")
+		if !slices.IsSorted(steps[2:]) {
 			r.t.Errorf("the steps began at %v, want the order of the history", steps)
 		}
+	})
+}
+
+// A fleet of clients has each resumed one watch from long ago, and is past its first steps.
+func TestShortResumeGoesFirst(t *testing.T) {
+	const fleet, history = 10, 20
+	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 1, ChunkRevisions: 1}, func(r *rig) {
+		for range history {
+			r.write("fleet", "v")
+		}
+		r.write("short", "v")
+		missed := r.store.rev
+		r.write("other", "v")
+		step := make(chan struct{})
+		r.store.gate = func() { <-step }
+		for range fleet {
+			r.resume(on("fleet", "", 2))
+		}
+		for range fleet + 1 {
+			step <- struct{}{}
+		}
+		synctest.Wait()
+		before := len(r.store.calls)
+		r.resume(on("short", "", int64(missed)))
+		close(step)
+		synctest.Wait()
+		testutil.Equal(r.t, "the number of steps before the short resume's", slices.Index(r.store.calls[before:], missed), 0)
 	})
 }
 

@@ -221,6 +221,20 @@ func TestLeakedStreamsLeaveTheHeadroom(t *testing.T) {
 	})
 }
 
+// A proxy has one connection for clients that replay slowly, and for one that reads its live events promptly.
+func TestReplaysDontCloseTheHeadroom(t *testing.T) {
+	inBubble(t, tight, func(r *rig) {
+		proxy := onConnection{name: "proxy"}
+		for i := range atCeiling {
+			r.replay(proxy, fmt.Sprint(i), value)
+		}
+		live := r.resumeTo(proxy, on("live", "", 0))
+		r.write("live", value)
+		r.wantWaiting(0)
+		r.next(live)
+	})
+}
+
 // Many streams of one client watch one key, so their connection briefly pins a whole budget with each value.
 func TestClientThatHasReadRegainsTheHeadroom(t *testing.T) {
 	options := tight
