@@ -49,7 +49,9 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-const etcdMetrics = "# HELP\netcd_server_version{server_version=\"3.6.0\"} 1\n"
+const etcdMetrics = "# HELP\netcd_server_id{server_id=\"8e9e05c52164694d\"} 1\n"
+
+var migrated = []registry.Member{{ID: 1}, {ID: 0x8e9e05c52164694d}}
 
 func TestRehearsalToleratesOnlyEtcdsPorts(t *testing.T) {
 	testutil.RealTime(t)
@@ -65,12 +67,14 @@ func TestRehearsalToleratesOnlyEtcdsPorts(t *testing.T) {
 		{"etcd with TLS", serveMetrics(t, etcdMetrics, &tls.Config{}), true, true},
 		{"a server that demands a certificate", serveMetrics(t, etcdMetrics, demanding), true, false},
 		{"a server of only gRPC", onlyGRPC.Addr().String(), true, false},
+		{"another etcd", serveMetrics(t, strings.Replace(etcdMetrics, "8e9e", "a", 1), nil), false, false},
+		{"another etcd with TLS", serveMetrics(t, strings.Replace(etcdMetrics, "8e9e", "a", 1), &tls.Config{}), false, false},
 		{"another node", serveMetrics(t, etcdMetrics+"netsy_build_info 1\n", nil), false, false},
 		{"another exporter", serveMetrics(t, "node_load1 1\n", nil), false, false},
 	} {
 		for isListener, passes := range map[bool]bool{true: c.asListener, false: c.asOwnPort} {
 			ports := []Port{portAt(c.address, isListener)}
-			if err := ports[0].rehearse(t.Context(), nil); (err == nil) != passes {
+			if err := ports[0].rehearse(t.Context(), migrated); (err == nil) != passes {
 				t.Errorf("beside %s, the rehearsal of a port (a listener: %v) ends with %v", c.holder, isListener, err)
 			}
 			if err := checkFree(ports); err == nil || strings.Contains(err.Error(), "by etcd") != passes {
@@ -88,6 +92,15 @@ func TestEtcdsPortIsReportedWithItsFlag(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q in it", err, want)
 		}
+	}
+}
+
+// A follower of release 0.10.0 records no ids.
+func TestMemberWithoutAnIDIsNotRecognized(t *testing.T) {
+	testutil.RealTime(t)
+	port := portAt(serveMetrics(t, etcdMetrics, nil), true)
+	if err := port.rehearse(t.Context(), []registry.Member{{Name: "e1"}}); !strings.Contains(fmt.Sprint(err), "upgrade the follower") {
+		t.Errorf("got %v, want the advice to upgrade the follower", err)
 	}
 }
 
@@ -110,7 +123,7 @@ func FuzzHolderOf(f *testing.F) {
 	f.Add([]byte("HTTP/1.0 401 Unauthorized\r\n"))
 	f.Add([]byte("SSH-2.0-OpenSSH\r\n"))
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		if holderOf(answer) == holderEtcd && !strings.Contains(string(answer), "etcd_server_version") {
+		if h := holderOf(answer); h.kind == holderEtcd && !strings.Contains(string(answer), fmt.Sprintf(`etcd_server_id{server_id="%x"}`, h.member)) {
 			t.Errorf("%q is taken for etcd's metrics", answer)
 		}
 	})
