@@ -12,10 +12,13 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -108,6 +111,59 @@ func TestDamageIsRepaired(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestUnreadableChunkIsNoDamage(t *testing.T) {
+	for name, end := range map[string]func(w *world, key string){
+		"until it can be read": func(w *world, _ string) {
+			w.unreadable.Store("")
+			w.awaitHealthy()
+			testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
+			w.wantSnapshots(1)
+		},
+		"until it is deleted": func(w *world, key string) {
+			w.lose(key)
+			w.unreadable.Store("")
+			w.awaitHealthy()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				followBriefly(w)
+				key := w.chunk(2)
+				w.unreadable.Store(key)
+				w.etcd.write(2)
+				w.start("victim")
+				w.awaitComplaint(key + " can't be read")
+				time.Sleep(5 * time.Minute)
+				testutil.Equal(w, "the verdict", w.status().Verdict, findings.Down)
+				end(w, key)
+				w.checkInvariant()
+			})
+		})
+	}
+}
+
+func TestOldUnreadableChunkOnlyShortensTheWindow(t *testing.T) {
+	inWorld(t, func(w *world) {
+		followBriefly(w)
+		w.etcd.write(4)
+		w.etcd.compact()
+		w.start("victim")
+		for range 4 {
+			w.writeChunks(6) // enough for a snapshot
+		}
+		w.awaitHealthy()
+		whole := w.status().Window().Since.Revision
+		broken := buckettest.Unreadable(w.bucket, buckettest.Symptoms["a 500"], objectlog.ChunkPrefix)
+		view, err := clusterview.ReadFollowed(w.Context(), broken)
+		testutil.Must(w, err)
+		s := findings.OfFollowed(view, time.Now())
+		testutil.Equal(w, "the complaints", complaints(s), "")
+		if since := s.Window().Since.Revision; since <= whole {
+			w.Errorf("the window begins at revision %d, want it after %d", since, whole)
+		}
+	})
 }
 
 func TestRepairDeletesOnlyDamagedObjects(t *testing.T) {

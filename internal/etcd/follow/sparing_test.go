@@ -1,8 +1,9 @@
 package follow
 
 import (
+	"context"
 	"errors"
-	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -23,80 +24,30 @@ func (w *world) setDatabaseSize(size int64) {
 	w.etcd.change(func(s *modelState) { s.size = size })
 }
 
-func TestBacklogLimit(t *testing.T) {
-	const mib, gib = 1 << 20, 1 << 30
+// The limits don't depend on the size of etcd's database, or of its values.
+func TestBacklogLimits(t *testing.T) {
 	for _, c := range []struct {
-		size, room int64
-		want       record.Revision
+		database, backlog int64
+		watched           bool
 	}{
-		{0, gib, cheapBacklog},
-		{40 * mib, gib, cheapBacklog},
-		{256 * mib, gib, 25_000},
-		{gib, 2 * gib, 50_000},
-		{gib, 2*gib - 1, backlogWithoutRoom}, // values that don't compress would leave the conversion no room
-		{40 * mib, 0, backlogWithoutRoom},
-		{9 * gib, 100 * gib, 150_000},
-		{9 * gib, 0, 150_000},
+		{1 << 20, cheapBacklog, true},
+		{1 << 20, cheapBacklog + 1, false},
+		{256 << 20, cheapBacklog + 1, false},
+		{largerThanAnyDisk, backlogWithoutRoom, true},
+		{largerThanAnyDisk, backlogWithoutRoom + 1, false},
 	} {
-		got := backlogLimit(remote.Database{Size: c.size, InUse: c.size}, c.room)
-		testutil.Equal(t, fmt.Sprintf("the limit for %d MiB, with room for %d", c.size/mib, c.room/mib), got, c.want)
-	}
-}
-
-func TestBacklogBytesLimit(t *testing.T) {
-	const mib = 1 << 20
-	for size, want := range map[int64]int64{0: 64 * mib, 384 * mib: 64 * mib, 1500 * mib: 250 * mib} {
-		got, _ := backlogBytesLimit(remote.Database{Size: size}, size)
-		testutil.Equal(t, fmt.Sprintf("the limit for %d MiB", size/mib), got, want)
-	}
-}
-
-// A database that is mostly history converts to almost nothing, so its snapshot succeeds on a disk that barely holds it.
-func TestBacklogBytesLimitAppliesIfTheDownloadFits(t *testing.T) {
-	const size = 300 << 20
-	for room, want := range map[int64]bool{0: false, size - 1: false, size: true, 2 * size: true} {
-		_, got := backlogBytesLimit(remote.Database{Size: size, InUse: size}, room)
-		testutil.Equal(t, fmt.Sprintf("whether the limit applies with room for %d bytes", room), got, want)
-	}
-}
-
-// writeSteadily writes 500 revisions a second.
-func (w *world) writeSteadily(d time.Duration) {
-	for range d / time.Second {
-		w.etcd.write(500)
-		time.Sleep(time.Second)
-	}
-}
-
-func TestLargeEtcdHasNoGapAfterATakeOver(t *testing.T) {
-	for name, replace := range map[string]func(*world, *process){
-		"a restart": func(w *world, p *process) {
-			testutil.Must(w, p.stop())
-			w.writeSteadily(time.Minute)
-			w.start("first")
-		},
-		// The writer dies just after a report and before an upload, which makes the longest backlog.
-		"a spare": func(w *world, p *process) {
-			w.start("spare")
-			for reported := w.report().At; w.report().At.Equal(reported); {
-				time.Sleep(time.Second)
+		inWorld(t, func(w *world) {
+			w.setDatabaseSize(c.database)
+			server, port := w.newProcess("first").serveEtcd()
+			defer server.Stop()
+			dial := func(ctx context.Context, _ string) (net.Conn, error) { return port.DialContext(ctx) }
+			etcd, err := remote.New(remote.Config{Endpoints: []string{"http://127.0.0.1:2379"}, Dialer: dial})
+			testutil.Must(w, err)
+			defer etcd.Close()
+			err = New(Options{Dir: w.dir}).checkBacklog(w.Context(), etcd.Conn, 1, 1+record.Revision(c.backlog))
+			if isGap := errors.As(err, new(*gapError)); (err == nil) != c.watched || isGap == c.watched {
+				w.Errorf("%+v: the error is %v", c, err)
 			}
-			w.etcd.write(500 * int(DefaultInterval/time.Second))
-			p.kill()
-			for w.report().By != "spare" {
-				w.writeSteadily(time.Second)
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			whileFollowing(t, func(w *world, p *process) {
-				w.awaitComparison()
-				w.setDatabaseSize(1_500_000_000)
-				replace(w, p)
-				w.awaitHealthy()
-				testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
-				w.wantSnapshots(2)
-			})
 		})
 	}
 }
@@ -139,70 +90,6 @@ func TestLongBacklogIsNotWatched(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestBacklogOfLargeValues(t *testing.T) {
-	const (
-		backlog  = cheapBacklog + 5*watchBatch
-		database = 600 << 20
-	)
-	for name, c := range map[string]struct {
-		valueSize int
-		frozen    bool // instead of restarted
-		noRoom    bool
-		wantGap   string
-	}{
-		"Kubernetes' values":      {valueSize: 3400},
-		"a fifth of the database": {valueSize: 5000, wantGap: causeBacklog},
-		"under a running watch":   {valueSize: 5000, frozen: true},
-		"without room":            {valueSize: 5000, noRoom: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			whileFollowing(t, func(w *world, p *process) {
-				w.awaitComparison()
-				w.setDatabaseSize(database)
-				if c.frozen {
-					p.freeze(2 * DefaultInterval)
-					w.writeChunks(1)
-				} else {
-					testutil.Must(w, p.stop())
-				}
-				// Only the sampled revisions are large, which keeps the test small.
-				w.etcd.write(backlog - sampleRevisions)
-				value := strings.Repeat("v", c.valueSize)
-				for range sampleRevisions {
-					w.etcd.put("large", value)
-				}
-				if !c.frozen {
-					p = w.newProcess("first")
-					if c.noRoom {
-						p.dir = filepath.Join(w.dir, "missing")
-					}
-					p.start()
-				}
-				w.awaitCaughtUp()
-				testutil.Equal(w, "the causes of gaps", w.gapCauses(), c.wantGap)
-				if decoded := w.etcd.state().costs.decoded; c.wantGap != "" && decoded >= backlog {
-					w.Errorf("etcd has decoded %d revisions for a backlog of %d", decoded, backlog)
-				}
-			})
-		})
-	}
-}
-
-// Repeating the sample would time out again, and the backup would never continue.
-func TestSampleThatTimesOutLeadsToASnapshot(t *testing.T) {
-	whileFollowing(t, func(w *world, p *process) {
-		w.awaitComparison()
-		w.setDatabaseSize(600 << 20)
-		testutil.Must(w, p.stop())
-		w.etcd.write(cheapBacklog + watchBatch)
-		p = w.newProcess("first")
-		p.responseDelay.Store(int64(2 * silenceTimeout))
-		p.start()
-		w.awaitCaughtUp()
-		testutil.Equal(w, "the causes of gaps", w.gapCauses(), causeBacklog)
-	})
 }
 
 // awaitCaughtUp waits for etcd's last revision, whatever else the status complains of.

@@ -60,6 +60,7 @@ type world struct {
 	otherMembers map[string]*bufconn.Listener // by address; any other address leads to the first member
 
 	bucketDown atomic.Bool
+	unreadable atomic.Value // the key of an object whose downloads fail
 	etcdDown   atomic.Bool
 	processes  []*process
 	damagedAt  time.Time // when the test last harmed an object
@@ -167,7 +168,7 @@ func (p *process) start() *process {
 
 // run does what netsy-compactor --follow-etcd does.
 func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstore.Store) error {
-	started := time.Now()
+	bucketFailed := false
 	for {
 		err := Claim(ctx, etcd, store, false)
 		if err == nil {
@@ -176,6 +177,7 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		if IsFinal(err) {
 			return err
 		}
+		bucketFailed = bucketFailed || objectstore.Retryable(err)
 		if wait.For(ctx, time.Second) != nil {
 			return nil
 		}
@@ -185,7 +187,7 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		Thresholds: compactor.Thresholds{Records: 8}, Retention: time.Hour, Keep: 2,
 	})
 	return New(Options{
-		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, BucketWait: time.Since(started),
+		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, BucketFailed: bucketFailed,
 		Interval:       DefaultInterval,
 		UpkeepInterval: passInterval,
 		Compact: func(ctx context.Context, compacted record.Revision) error {
@@ -232,6 +234,9 @@ func (p *process) nextFate(serverDown *atomic.Bool) fate {
 func (p *process) toBucket(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 	if isWrite := r.Op == "put" || r.Op == "delete"; isWrite && strings.HasSuffix(r.Key, ".netsy") {
 		defer p.w.dataWrites.Add(1)
+	}
+	if r.Op == "get" && p.w.unreadable.Load() == r.Key {
+		return fault.Fail(objectstore.ErrUnavailable)(ctx, r, next)
 	}
 	switch p.nextFate(&p.w.bucketDown) {
 	case refused:

@@ -31,3 +31,11 @@ func TestSnapshotStopsNearTheQuota(t *testing.T) {
 		}
 	}
 }
+
+// Leases still expire in a full etcd, so its database grows a little.
+func TestFullEtcdGetsItsSnapshot(t *testing.T) {
+	before, now := Database{Size: 1000, InUse: 1000, Quota: 1000, Full: true}, Database{Size: 1001, InUse: 1001, Quota: 1000, Full: true}
+	if err := checkGrowth(before, now, false); err != nil {
+		t.Errorf("the snapshot is stopped: %v", err)
+	}
+}

@@ -86,3 +86,17 @@ func TestLate(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAnOutageCountsAsAFailure(t *testing.T) {
+	for kind, want := range map[error]bool{
+		objectstore.ErrUnavailable: true, objectstore.ErrUnknownOutcome: true,
+		objectstore.ErrNotFound: false, objectstore.ErrPreconditionFailed: false, objectstore.ErrPermanent: false,
+	} {
+		var a Availability
+		a.note(time.Now(), "put", failure(kind))
+		a.note(time.Now(), "put", nil)
+		if got := a.HasFailed(); got != want {
+			t.Errorf("after %q and a success, HasFailed returns %t, want %t", kind, got, want)
+		}
+	}
+}
