@@ -170,7 +170,7 @@ func (w *world) acceptLoss(ctx context.Context) error {
 	if err == nil {
 		_, err = recovery.Recover(ctx, reg, f)
 	}
-	if errors.Is(err, registry.ErrConflict) {
+	if errors.Is(err, recovery.ErrChanged) {
 		return w.acceptLoss(ctx)
 	}
 	return err

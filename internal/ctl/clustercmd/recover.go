@@ -158,10 +158,7 @@ func giveUpVoters(c *command.Call, b *command.Bucket, found []findings.Finding) 
 	}
 	done, err := recovery.Recover(c.Context, b.Registry, f)
 	switch {
-	case errors.Is(err, registry.ErrConflict):
-		return nil, advice.Errorf("%w: it was changed concurrently; check %s, and run the command again if the epoch is still %d",
-			err, advice.Netsyctl("cluster", "show"), f.Cluster.Epoch)
-	case errors.Is(err, registry.ErrUnknownOutcome):
+	case errors.Is(err, recovery.ErrChanged), errors.Is(err, registry.ErrUnknownOutcome):
 		return nil, advice.Errorf("%w: check %s, and run the command again if the epoch is still %d",
 			err, advice.Netsyctl("cluster", "show"), f.Cluster.Epoch)
 	case err != nil:

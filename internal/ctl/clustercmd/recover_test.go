@@ -98,16 +98,9 @@ func TestRecoverRealCluster(t *testing.T) {
 		t.Fatalf("a node alone became Primary, or failed: %v", s.err)
 	default:
 	}
-	ctltest.Eventually(t, ctx, "recovered", func() error { // the elector may become leader meanwhile
-		out, err := cluster("recover", "--accept-data-loss", "--yes")
-		if err == nil && !strings.Contains(out, "Done: epoch ") {
-			t.Fatalf("recover succeeded without naming the new epoch:\n%s", out)
-		}
-		if err != nil && !strings.Contains(err.Error(), "changed concurrently") {
-			t.Fatalf("recover failed with %v, want success or a concurrent change:\n%s", err, out)
-		}
-		return err
-	})
+	if out, err := cluster("recover", "--accept-data-loss", "--yes"); err != nil || !strings.Contains(out, "Done: epoch ") {
+		t.Fatalf("recover ended with %v, want it to name the new epoch:\n%s", err, out)
+	}
 	s := <-done
 	if done <- s; s.err != nil {
 		t.Fatalf("the cluster didn't start after the recovery: %v", s.err)

@@ -204,15 +204,34 @@ func TestRecoverRefuses(t *testing.T) {
 	}
 }
 
-// Recover does nothing if cluster.json changed after the survey.
 func TestRecoverAfterAChange(t *testing.T) {
-	b := newBed(t)
-	f := b.inspect(t)
-	if _, err := b.reg.UpdateCluster(t.Context(), func(*registry.Cluster) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Recover(t.Context(), b.reg, f); !errors.Is(err, registry.ErrConflict) {
-		t.Errorf("got the error %v, want ErrConflict", err)
+	for name, c := range map[string]struct {
+		change func(*registry.Cluster)
+		want   error
+	}{
+		"an elector has taken office": {func(c *registry.Cluster) { c.ElectorTerm, c.LeaseTimeout = c.ElectorTerm+1, time.Minute }, nil},
+
+		"a new epoch":        {func(c *registry.Cluster) { c.Epoch++ }, ErrChanged},
+		"another Primary":    {func(c *registry.Cluster) { c.Primary = ref(2, "1") }, ErrChanged},
+		"other voters":       {func(c *registry.Cluster) { c.Durability.Voters[2] = ref(3, "2") }, ErrChanged},
+		"a reservation":      {func(c *registry.Cluster) { c.Reserved += 1000 }, ErrChanged},
+		"a deferred seal":    {func(c *registry.Cluster) { c.DeferredSeal = c.Epoch }, ErrChanged},
+		"a later compaction": {func(c *registry.Cluster) { c.CompactionRevision = 3 }, ErrChanged},
+	} {
+		b := newBed(t)
+		f := b.inspect(t)
+		changed, err := b.reg.UpdateCluster(t.Context(), func(doc *registry.Cluster) error {
+			c.change(doc)
+			return nil
+		})
+		testutil.Must(t, err)
+		if _, err := Recover(t.Context(), b.reg, f); !errors.Is(err, c.want) {
+			t.Errorf("%s: got the error %v, want %v", name, err, c.want)
+		}
+		now, err := b.reg.Cluster(t.Context())
+		testutil.Must(t, err)
+		testutil.Equal(t, name+": whether the loss is recorded", now.Loss.Epoch > 0, c.want == nil)
+		testutil.Equal(t, name+": the elector's term", now.ElectorTerm, changed.ElectorTerm)
 	}
 }
 

@@ -75,16 +75,11 @@ func (s *scene) awaitFinding(text string, flags ...string) (got status) {
 	return got
 }
 
-// follow waits for a finding that mentions text, and runs its command. An elector that takes office meanwhile writes cluster.json, and the
-// command then asks to be repeated. Only in that case does follow run it a second time.
+// follow waits for a finding that mentions text, and runs its command.
 func (s *scene) follow(text string, flags ...string) {
 	s.t.Helper()
 	got := s.awaitFinding(text, flags...)
-	out, err := s.runAdvice(got)
-	if err != nil && strings.Contains(out, "it was changed concurrently") {
-		out, err = s.runAdvice(got)
-	}
-	if err != nil {
+	if out, err := s.runAdvice(got); err != nil {
 		s.t.Fatalf("%v\n%v: %s", got.Findings[0], err, out)
 	}
 }
