@@ -159,7 +159,7 @@ func (s *shop) importRelease() {
 	s.sh("helm uninstall app")
 	s.awaitPods(s.t, "shop", 0)
 
-	s.says(s.ctl(s.undo("--yes --watch-for 1s")), "/clusterroles/app", "/configmaps/default/app", "is in use")
+	s.says(s.ctl(s.undo("--into-running-cluster --yes --watch-for 1s")), "/clusterroles/app", "/configmaps/default/app")
 	works()
 	s.says(s.sh("helm upgrade app chart"), "STATUS: deployed")
 }
@@ -204,7 +204,7 @@ func TestMoveTenant(t *testing.T) {
 	other := harness.On(t, cluster.New(t, cluster.Nodes(1)))
 	other.Start()
 	other.Netsy.AwaitReady()
-	other.Netsy.Ctl("import", "keys", file, "--yes", "--watch-for", "0")
+	other.Netsy.Ctl("import", "keys", file, "--verbatim", "--yes", "--watch-for", "0")
 
 	want, got := unleasedValues(t, s.store), unleasedValues(t, other)
 	for key, value := range want {

@@ -172,6 +172,24 @@ func TestImportOneObject(t *testing.T) {
 	l.Has(want)
 }
 
+func TestImportOfAWholeClusterNeedsAChoice(t *testing.T) {
+	const pod = "/registry/pods/default/web"
+	l := ctltest.NewLiveLab(t, 1, etcdapi.ProfileKubernetes)
+	for _, name := range []string{"default", "kube-system"} {
+		l.Write("/registry/namespaces/"+name, kubetest.Object{Kind: "Namespace", UID: name}.Protobuf())
+	}
+	l.Write(pod, kubetest.Object{Kind: "Pod", UID: "p", Owners: []kube.Owner{{UID: "rs", Controller: true}}}.Protobuf())
+	file, whole := filepath.Join(t.TempDir(), "cluster.netsy"), l.All()
+	l.Run("export keys", "--out", file)
+	l.Write(pod, "")
+
+	l.Fails("pass --verbatim", "import keys", file, "--yes")
+	l.Fails("can't be combined", "import keys", file, "--verbatim", "--into-running-cluster")
+	l.Says(l.Run("import keys", file, "--into-running-cluster"), "nothing to do")
+	l.Run("import keys", file, "--verbatim", "--yes", "--watch-for", "0")
+	l.Has(whole)
+}
+
 func TestUndoOfTheOnlySecretWarnsOnce(t *testing.T) {
 	l := ctltest.NewLiveLab(t, 1, etcdapi.ProfileKubernetes)
 	l.Write(secretKey, "k8s:enc:aescbc:v1:january:x")

@@ -55,7 +55,7 @@ func summary(p *Plan) string {
 // Each script's word "@" is the moment of the undo, of the export and of the snapshot.
 func TestImportPlansLikeUndo(t *testing.T) {
 	type sel = query.Selection
-	const web = "namespaces/n deployments/n/web replicasets/n/rs<web pods/n/old<rs "
+	const web = "namespaces/default namespaces/n deployments/n/web replicasets/n/rs<web pods/n/old<rs "
 	inN := sel{Namespace: "n"}
 	for name, c := range map[string]struct {
 		script string
@@ -84,7 +84,8 @@ func TestImportPlansLikeUndo(t *testing.T) {
 		"terminating now": {"namespaces/n jobs/n/a @ ~jobs/n/a", inN, Options{}, "skip a"},
 		"cancelled":       {"namespaces/n jobs/n/a @ ~jobs/n/a", inN, Options{CancelDeletion: true}, "cancel a"},
 		"a whole cluster that is in use": {
-			"namespaces/default namespaces/kube-system " + web + "@ -pods/n/old pods/n/new<rs", sel{}, Options{}, "skip old"},
+			"namespaces/kube-system " + web + "@ -pods/n/old pods/n/new<rs",
+			sel{}, Options{Destination: DestinationRunning}, "skip old"},
 	} {
 		b := play(t, c.script)
 		at := slices.Index(strings.Fields(c.script), "@") + 1 // the seal comes first
@@ -123,28 +124,37 @@ func TestImportWritesNoTerminatingObject(t *testing.T) {
 	}
 }
 
-func TestMoveArrivesComplete(t *testing.T) {
+func TestOperatorStatesWhetherAnImportIsAMove(t *testing.T) {
 	const (
 		tenant = "/t/namespaces/default /t/namespaces/kube-system ~/t/namespaces/n /t/persistentvolumes/v=reclaimed " +
 			"/t/leases/n/l /t/pods/n/p<rs"
-		rest = "create l, create v, create p"
+		rest    = "create l, create v, create p"
+		refused = "refused"
 	)
 	file := play(t, tenant).Recs
-	leased := slices.Clone(file[:2])
-	leased[1].Lease = 7
+	earlierMove := play(t, "/t/namespaces/default /t/namespaces/kube-system /t/pods/n/dead<rs").Recs
 	for name, c := range map[string]struct {
-		file, live []record.Record
-		want       string
+		file, live                []record.Record
+		unstated, running, unused string
 	}{
-		"into an empty store":      {file, nil, "create default, create kube-system, create n, " + rest},
-		"beside another tenant":    {file, play(t, "/u/namespaces/default /tt/pods/n/p").Recs, "create default, create kube-system, create n, " + rest},
-		"after an interruption":    {file, file[:4], rest},
-		"a kube-apiserver has run": {file, play(t, "/t/namespaces/default<other").Recs, "create kube-system, create v retained, skip l, skip default, skip n, skip p"},
-		"a kube-apiserver runs":    {file, leased, "create kube-system, create v retained, skip l, skip n, skip p"},
-		"only a part of a cluster": {file[4:], nil, "create v retained, skip l, skip p"},
+		"a whole cluster into an empty store": {file, nil,
+			refused, "create default, create kube-system, create v retained, skip l, skip n, skip p",
+			"create default, create kube-system, create n, " + rest},
+		"after an interruption":        {file, file[:4], refused, "create v retained, skip l, skip p", rest},
+		"after an earlier move":        {file, earlierMove, refused, "create v retained, skip l, skip n, skip p", "create n, " + rest + ", delete dead"},
+		"Pods into an empty store":     {file[6:], nil, refused, "skip p", "create p"},
+		"Pods into a cluster":          {file[6:], file[:2], "skip p", "skip p", "create p, delete default"},
+		"a volume into an empty store": {file[4:5], nil, "create v retained", "create v retained", "create v"},
 	} {
-		plan, err := MakePlan(t.Context(), fileOf(t, c.file, query.Selection{}), endOf(c.live), Options{})
-		testutil.Must(t, err)
-		testutil.Equal(t, name, summary(plan), c.want)
+		for destination, want := range map[Destination]string{DestinationUnstated: c.unstated, DestinationRunning: c.running, DestinationUnused: c.unused} {
+			o := Options{Destination: destination, DeleteNew: destination == DestinationUnused}
+			plan, err := MakePlan(t.Context(), fileOf(t, c.file, query.Selection{Prefix: "/t/"}), endOf(c.live), o)
+			got := refused
+			if !strings.Contains(fmt.Sprint(err), stateDestination) {
+				testutil.Must(t, err)
+				got = summary(plan)
+			}
+			testutil.Equal(t, fmt.Sprintf("%s, with the destination %d", name, destination), got, want)
+		}
 	}
 }
