@@ -252,18 +252,31 @@ func (b *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
 	if m.Seq == 0 || b.mvcc.ElectionState().Served != m.Epoch {
 		return logPos{}, nil
 	}
-	last := m.Checked.Pos.Revision
-	_, err := b.objectLog.Read(ctx, last, func(objectlog.Chunk) error { return nil })
-	var broken *objectlog.ChainError
-	if !errors.As(err, &broken) {
+	slot, err := b.firstGapAfter(ctx, m.Checked.Pos.Revision)
+	if slot == 0 {
 		return logPos{}, err
-	}
-	slot, notChunk := objectlog.ParseChunkKey(broken.Key)
-	if broken.Kind != objectlog.ErrGap || notChunk != nil {
-		return logPos{}, nil
 	}
 	pos, err := b.mvcc.PosAt(ctx, slot)
 	return logPos{slot, pos}, err
+}
+
+// firstGapAfter returns the first slot after a revision that the object log lacks, or 0. It skips the chunks that a snapshot
+// covers. They may be all of the cluster's data, and a gap among them is no mismatch, and would hide a later one.
+func (b *bucketMonitor) firstGapAfter(ctx context.Context, checked record.Revision) (record.Revision, error) {
+	snapshots, err := objectlog.ListSnapshots(ctx, b.bucket)
+	if err != nil {
+		return 0, err
+	}
+	_, err = b.objectLog.Read(ctx, max(checked, objectlog.Newest(snapshots.Files).Revision), func(objectlog.Chunk) error { return nil })
+	broken, ok := errors.AsType[*objectlog.ChainError](err)
+	if !ok {
+		return 0, err
+	}
+	slot, notChunk := objectlog.ParseChunkKey(broken.Key)
+	if broken.Kind != objectlog.ErrGap || notChunk != nil {
+		return 0, nil
+	}
+	return slot, nil
 }
 
 // compareLog compares the object log's record at a position with the node's own.
