@@ -163,14 +163,20 @@ func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, caus
 	if err != nil {
 		return err
 	}
+	mayBeAcknowledged := fmt.Errorf("revision %d is too large for the object log, and may have been acknowledged; "+
+		"all earlier revisions are in the bucket: stop the nodes, move their data directories away, start them again, "+
+		"and, if they ask for it, run netsyctl cluster recover --accept-data-loss: %w", rev, cause)
 	if t.Durability.Local != nil {
-		return fmt.Errorf("revision %d is too large for the object log, and may have been acknowledged within the loss window; "+
-			"all earlier revisions are in the bucket: stop the node, move its data directory away, start it again, "+
-			"and run netsyctl cluster recover --accept-data-loss: %w", rev, cause)
+		return mayBeAcknowledged
 	}
 	p.log.Warn("dropping local records that were never committed: the first is too large for the object log",
 		"event", logevent.LoadingTruncate, "after", rev-1, "local_tail", p.cfg.Store.Tail().String())
-	return p.cfg.Store.TruncateAfter(ctx, rev-1)
+	err = p.cfg.Store.TruncateAfter(ctx, rev-1)
+	if errors.Is(err, datafile.ErrTooLarge) {
+		// A single record is too large to be set aside. Its revision did fit into a message, so a quorum may have committed it.
+		return mayBeAcknowledged
+	}
+	return err
 }
 
 // mayUpload returns an error if the local records beyond end can't belong to this cluster. That is the case when the

@@ -185,3 +185,19 @@ func TestCompactChecksPermission(t *testing.T) {
 		}
 	}
 }
+
+// A role that an earlier version let outgrow a record may have been committed by a quorum, so the node keeps it, and
+// names the way out.
+func TestOversizedRecordOfAnEarlierVersion(t *testing.T) {
+	testutil.Heavy(t)
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	m.term.Stop(ErrStopped)
+	large := record.Record{Revision: 2, Epoch: 1, Key: []byte("k"), Value: make([]byte, datafile.MaxRecordSize), Created: true, CreateRevision: 2, Version: 1}
+	if err := m.st.Append(t.Context(), []record.Record{large}); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.start(t.Context()); err == nil || !strings.Contains(err.Error(), "--accept-data-loss") || m.st.Tail().Revision != 2 {
+		t.Errorf("got %v at %v, want the way out, and the record kept", err, m.st.Tail())
+	}
+}

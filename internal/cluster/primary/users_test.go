@@ -13,8 +13,11 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
 func trusted(t *testing.T) context.Context { return auth.WithCaller(t.Context(), auth.Trusted) }
@@ -214,4 +217,31 @@ func TestMissingCaller(t *testing.T) {
 			t.Error("the lease did not expire")
 		}
 	})
+}
+
+// A role grows until a data file couldn't hold it. That grant is refused, writes go on, and the role can shrink.
+func TestRoleFitsIntoARecord(t *testing.T) {
+	testutil.Heavy(t)
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	makeUsers(t, m)
+	keyOf := func(first byte, size int) []byte { return append([]byte{first}, make([]byte, size)...) }
+	grant := func(key []byte) error {
+		r := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: key}}
+		_, err := m.term.Administer(trusted(t), &pb.InternalRaftRequest{AuthRoleGrantPermission: r})
+		return err
+	}
+	if err := grant(keyOf('a', datafile.MaxRecordSize-1000)); err != nil {
+		t.Fatalf("a role that fits: %v", err)
+	}
+	if err := grant(keyOf('b', 1000)); !errors.As(err, new(*limit.Error)) {
+		t.Fatalf("a role that doesn't fit: got %v, want a *limit.Error", err)
+	}
+	revoke := &pb.AuthRoleRevokePermissionRequest{Role: "r", Key: []byte("own")}
+	if _, err := m.term.Administer(trusted(t), &pb.InternalRaftRequest{AuthRoleRevokePermission: revoke}); err != nil {
+		t.Errorf("shrinking the role: %v", err)
+	}
+	if _, err := m.term.Put(trusted(t), &pb.PutRequest{Key: []byte("k")}); err != nil {
+		t.Errorf("a later put: %v", err)
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -42,6 +44,13 @@ func (w *Working) applyAuth(r *record.Record) error {
 	return nil
 }
 
+// errAuthRecordTooLarge refuses a user or role that has outgrown a data file's record. The Primary couldn't upload that
+// record, and all later writes would wait behind it.
+var errAuthRecordTooLarge = &limit.Error{
+	Cause:  fmt.Sprintf("a role's permissions, or the names of a user's roles, may take %d MiB", datafile.MaxRecordSize>>20),
+	Advice: "grant ranges instead of single keys, or spread the permissions over several roles",
+}
+
 // ChangeAuth writes auth records at one revision. If it returns an error (a *limit.Error), nothing has changed.
 func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error) {
 	if len(recs) == 0 {
@@ -49,6 +58,9 @@ func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error)
 	}
 	var size revisionSize
 	for i := range recs {
+		if limit.RecordSize(&recs[i]) > datafile.MaxRecordSize {
+			return nil, errAuthRecordTooLarge
+		}
 		size.internal(&recs[i])
 	}
 	ch, err := w.begin(size, stamp)
