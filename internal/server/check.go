@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,7 +17,11 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -231,6 +236,9 @@ func (c *checks) others(ctx context.Context) {
 			dial("node "+n.NodeID, n.PeerAddress(), identity.ExpectNode(c.Cluster.ClusterID, n.NodeID))
 		}
 	}
+	if !c.TrustsBucket() {
+		c.userless(clusterview.AskAll(ctx, nodes, clusterview.AskBy(peer.Dialer{Source: c.source, ClusterID: c.Cluster.ClusterID})))
+	}
 	holder, err := leaderlock.Read(ctx, c.store, elector.LockKey, c.Cluster.ClusterID)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
@@ -238,5 +246,27 @@ func (c *checks) others(ctx context.Context) {
 		c.note("elector", err)
 	case holder.Address != "" && holder.Address != c.AdvertiseElection:
 		dial("elector "+holder.LeaderID, holder.Address, identity.ExpectElector(c.Cluster.ClusterID))
+	}
+}
+
+// userless reports the client certificates that have no user although Auth is on. Only upgraded nodes can name them.
+// While older nodes still serve those clients, it is a failure: upgrading the last one would lock them out.
+func (c *checks) userless(asked []clusterview.Asked) {
+	var names []string
+	exempted := false
+	for _, a := range asked {
+		names = append(names, a.Answer.GetClients().GetWithoutUser()...)
+		exempted = exempted || (a.Answer.GetUsers().GetEnabled() && !a.Registered.Protocol.Can(protocol.ClientsAreUsers))
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	switch {
+	case len(names) > 0 && exempted:
+		c.note("client certificates", fmt.Errorf("upgraded nodes refuse %q, because Auth is on. %s", names, findings.GiveAUser))
+	case len(names) > 0:
+		fmt.Fprintf(c.out, "warning client certificates: the nodes refuse %q, because Auth is on. %s\n", names, findings.GiveAUser)
+	case exempted:
+		fmt.Fprintf(c.out, "warning client certificates: Auth is on, so after the upgrade each one needs a user, also kube-apiserver's. "+
+			"netsyctl top lists the clients that write. %s\n", findings.GiveAUser)
 	}
 }

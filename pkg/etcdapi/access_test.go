@@ -87,7 +87,7 @@ func TestAccess(t *testing.T) {
 				if !ok {
 					t.Fatalf("%s: the table has no row", r.name)
 				}
-				want := map[string]bool{"admin": true, "client": x.client, "root": on, "joe": on && x.joe, "eve": on && x.eve, "nobody": on && r.name == "Auth.Authenticate"}[name]
+				want := map[string]bool{"admin": true, "client": !on && x.client || on && r.name == "Auth.Authenticate", "root": on, "joe": on && x.joe, "eve": on && x.eve, "nobody": on && r.name == "Auth.Authenticate"}[name]
 				err := r.call(t.Context(), conn)
 				if r.name == "Watch.Watch" && err == nil {
 					err = watchRefusal(t.Context(), conn)

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -27,16 +29,13 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	if err := s.allowed(ctx, c, who); err != nil {
 		return nil, err
 	}
-	if c.Token == "" && c.Right == auth.Keys {
-		c = auth.Trusted // the call is fully authorized, so even an older Primary without Auth support can serve it
-	}
 	ctx = auth.WithCaller(ctx, c)
 	s.useToken(ctx)
 	return ctx, nil
 }
 
 // caller identifies the sender of a request. Every request of every listener, by gRPC or by the gateway, gets its caller
-// here. On the client port, profile kubernetes leaves all decisions to the Policy.
+// here. A client's certificate names its user at every port, in both profiles.
 func (s *Server) caller(ctx context.Context) *auth.Caller {
 	id, ok := identity.FromContext(ctx)
 	if id.Role == identity.RoleGuest {
@@ -45,8 +44,13 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 		}
 		return &auth.Caller{Token: tokenIn(ctx), Name: id.Name, Right: auth.UntilEnabled}
 	}
-	if !ok || s.o.Profile != ProfileEtcd {
+	switch {
+	case !ok:
 		return auth.Trusted // without an Authorizer, the embedding program controls access
+	case s.o.Profile != ProfileEtcd && id.Role == identity.RoleClient:
+		return &auth.Caller{Name: id.Name, Right: auth.KeysAndUpkeep}
+	case s.o.Profile != ProfileEtcd:
+		return auth.Trusted // the Policy admits no other role than admin
 	}
 	c := &auth.Caller{Token: tokenIn(ctx)}
 	switch id.Role {
@@ -58,7 +62,7 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 			return auth.Trusted
 		}
 	case identity.RoleClient:
-		c.Right = auth.Keys
+		c.Name, c.Right = id.Name, auth.Keys
 	case identity.RoleUser:
 		c.Name = id.Name
 	}
@@ -79,11 +83,15 @@ func tokenIn(ctx context.Context) string {
 // state, so that a stale copy never causes a refusal.
 func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
 	local := s.o.Backend.Store().Snapshot()
-	err := may(accessTo(local, c))
-	if err == nil && c.Right == auth.UntilEnabled && !local.Auth().Enabled() && may(auth.Roleless()) != nil {
+	access := accessTo(local, c)
+	err := may(access)
+	endsWithAuth := c.Right == auth.UntilEnabled || c.Right.OfClient()
+	if err == nil && endsWithAuth && !local.Auth().Enabled() && may(auth.Roleless()) != nil {
 		return s.allowedByLatest(ctx, c, may)
 	}
-	if err == nil {
+	// The local copy may lack the record of a token that another node has just issued.
+	unknownToken := errors.Is(access.Some(), rpctypes.ErrGRPCInvalidAuthToken)
+	if err == nil && !unknownToken {
 		return nil
 	}
 	sn, readErr := s.snapshot(ctx, false)
@@ -153,4 +161,14 @@ func (s *Server) users(ctx context.Context, current bool) *auth.State {
 		}
 	}
 	return s.o.Backend.Store().Snapshot().Auth()
+}
+
+// noteRefusal remembers a certificate that was refused because it names no user, for netsyctl status.
+func (s *Server) noteRefusal(ctx context.Context, err error) {
+	if s.o.Clients == nil || status.Code(err) != codes.PermissionDenied {
+		return
+	}
+	if c := s.caller(ctx); c.Token == "" && s.users(ctx, false).LacksUser(c.Name) {
+		s.o.Clients.LackedUser(c.Name)
+	}
 }

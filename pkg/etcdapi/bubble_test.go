@@ -134,12 +134,16 @@ func (p bubblePrimary) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResp
 }
 
 // withToken returns the context of a call with a token, and with a certificate that grants no rights.
-func (b *bubble) withToken(token string) (identified context.Context) {
+func (b *bubble) withToken(token string) context.Context {
+	return metadata.NewIncomingContext(b.identified(&x509.Certificate{}), metadata.Pairs(rpctypes.TokenFieldNameGRPC, token))
+}
+
+// identified returns the context of a call on the client port.
+func (b *bubble) identified(cert *x509.Certificate) (identified context.Context) {
 	a, err := identity.NewAuthorizer("c", Policy(ProfileEtcd), hclog.NewNullLogger(), nil)
 	must(b.T, err)
-	state := tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{}}}}
+	state := tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{cert}}}
 	ctx := peer.NewContext(b.Context(), &peer.Peer{AuthInfo: credentials.TLSInfo{State: state}})
-	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.TokenFieldNameGRPC, token))
 	info := &grpc.UnaryServerInfo{FullMethod: "/etcdserverpb.KV/Range"}
 	_, err = a.UnaryInterceptor()(ctx, nil, info, func(ctx context.Context, _ any) (any, error) {
 		identified = ctx

@@ -56,7 +56,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 // again.
 func (s *maintenanceServer) Alarm(ctx context.Context, req *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if req.Action != pb.AlarmRequest_GET {
-		if err := s.allowed(ctx, auth.CallerOf(ctx), auth.Access.Root); err != nil {
+		if err := s.allowed(ctx, auth.CallerOf(ctx), allKeys); err != nil {
 			return nil, err
 		}
 	}

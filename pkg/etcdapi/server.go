@@ -134,6 +134,7 @@ type Server struct {
 	renewals chan struct{} // semaphore; see sharedRenewals
 
 	contenders    *contenders
+	lastLogins    sync.Map // maps a user's name to a *lastLogin
 	renewalFailed sync.Map // maps a user's name to the time of the last failed token renewal
 }
 

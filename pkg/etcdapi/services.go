@@ -17,19 +17,12 @@ type rule func(auth.Access) error
 var (
 	// These three rules only refuse callers that have no identity at all. For RPCs with the first two rules, the
 	// handler performs the actual authorization.
-	byKeys rule = identified
-	own    rule = identified
-	anyone rule = identified
-	user   rule = auth.Access.Some
-	root   rule = auth.Access.Root
-	// allKeys admits callers that may use all keys, as a user or by certificate. Such callers already have access to
-	// the whole history.
-	allKeys rule = func(a auth.Access) error {
-		if a.All() {
-			return nil
-		}
-		return a.Root()
-	}
+	byKeys  rule = identified
+	own     rule = identified
+	anyone  rule = identified
+	user    rule = auth.Access.Some
+	root    rule = auth.Access.Root
+	allKeys rule = auth.Access.AllKeys
 )
 
 // services returns etcd's services, with the rule for each RPC. An RPC that isn't listed can't be called. The generated
@@ -122,7 +115,7 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 	return func(s *Server, to *grpc.ServiceDesc) {
 		method := "/" + to.ServiceName + "/" + name
 		timed := isTimed(method)
-		handle := func(ctx context.Context, req any) (any, error) {
+		serve := func(ctx context.Context, req any) (any, error) {
 			if err := s.checkLeader(ctx); err != nil {
 				return nil, err
 			}
@@ -139,6 +132,11 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 				s.metrics.count(resp)
 			}
 			s.logIfSlow(t, method, req, resp, err)
+			return resp, err
+		}
+		handle := func(ctx context.Context, req any) (any, error) {
+			resp, err := serve(ctx, req)
+			s.noteRefusal(ctx, err)
 			return resp, err
 		}
 		to.Methods = append(to.Methods, grpc.MethodDesc{MethodName: name, Handler: func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {

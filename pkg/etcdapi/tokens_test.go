@@ -2,7 +2,11 @@ package etcdapi
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
+	"net/url"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,11 +16,20 @@ import (
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/status/usage"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // joe returns a context with a new token for the user joe.
 func (b *bubble) joe() context.Context {
-	return b.withToken(b.store.Snapshot().Auth().Token("joe", time.Now()))
+	return b.withToken(b.node().login("joe"))
+}
+
+// login returns the token that the node issues to a user who has given the right password.
+func (n *bubbleNode) login(user string) string {
+	token, err := n.issueToken(n.b.Context(), n.b.store.Snapshot().Auth(), user)
+	must(n.b.T, err)
+	return token
 }
 
 func (n *bubbleNode) read(ctx context.Context) error {
@@ -88,4 +101,67 @@ func TestTokenWithoutAPrimary(t *testing.T) {
 		time.Sleep(auth.TokenTTL - time.Minute)
 		must(b.T, n.read(ctx))
 	})
+}
+
+// However many logins of a user a node sees, it writes one record in auth.RenewAfter.
+func TestLoginsShareAToken(t *testing.T) {
+	inBubble(t, watch.Options{}, func(b *bubble) {
+		n, before := b.node(), b.store.Snapshot().Revision()
+		var logins sync.WaitGroup
+		for range 20 {
+			logins.Go(func() { must(b.T, n.read(b.withToken(n.login("joe")))) })
+		}
+		logins.Wait()
+		time.Sleep(auth.RenewAfter - time.Second)
+		first := n.login("joe")
+		if writes := b.store.Snapshot().Revision() - before; writes != 1 {
+			b.Errorf("21 logins took %d writes, want 1", writes)
+		}
+		time.Sleep(time.Second)
+		second := n.login("joe")
+		if second == first {
+			b.Error("a login got a token whose renewal is due")
+		}
+
+		outdated := b.store.Snapshot().Auth()
+		b.administer(&pb.InternalRaftRequest{AuthUserChangePassword: &pb.AuthUserChangePasswordRequest{Name: "joe", HashedPassword: "bmV3"}})
+		must(b.T, n.read(b.withToken(n.login("joe"))))
+		if err := n.read(b.withToken(second)); !errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
+			b.Errorf("the old password's token, after a login with the new one: %v", err)
+		}
+		if token, err := n.issueToken(b.Context(), outdated, "joe"); !errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+			b.Errorf("a login with the old password got %q, %v", token, err)
+		}
+	})
+}
+
+// A client certificate is its user in both profiles, and one without a user is reported until it has one.
+func TestClientCertificateIsItsUser(t *testing.T) {
+	for _, profile := range []Profile{ProfileEtcd, ProfileKubernetes} {
+		inBubble(t, watch.Options{}, func(b *bubble) {
+			n := b.node()
+			n.o.Profile, n.o.Clients = profile, &usage.Clients{}
+			kv := n.services()[0]
+			read := func(client, key string) error {
+				id := identity.Identity{ClusterID: "c", Role: identity.RoleClient, Name: client}
+				decode := func(req any) error { req.(*pb.RangeRequest).Key = []byte(key); return nil }
+				_, err := kv.Methods[0].Handler(nil, b.identified(&x509.Certificate{URIs: []*url.URL{id.URL()}}), decode, nil)
+				return err
+			}
+			must(b.T, read("joe", "k"))
+			for client, key := range map[string]string{"joe": "other", "eve": "k"} {
+				if err := read(client, key); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+					b.Errorf("%s: %s reads %s: got %v, want a refusal", profile, client, key, err)
+				}
+			}
+			userless := func() []string { return n.o.Clients.Userless(b.store.Snapshot().Auth().LacksUser) }
+			if got := userless(); !slices.Equal(got, []string{"eve"}) {
+				b.Errorf("%s: %q lack a user, want eve", profile, got)
+			}
+			b.administer(&pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: "eve"}})
+			if got := userless(); len(got) > 0 {
+				b.Errorf("%s: %q still lack a user", profile, got)
+			}
+		})
+	}
 }

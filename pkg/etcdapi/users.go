@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"errors"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -92,13 +93,17 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	if err := sn.Auth().CheckPassword(r.Name, r.Password); err != nil {
 		return nil, err
 	}
-	if !sn.Auth().CanSign() { // imported users have no signing secret yet, so create one as a trusted caller
-		if _, err := s.AuthEnable(auth.WithCaller(ctx, auth.Trusted), &pb.AuthEnableRequest{}); err != nil {
+	token, err := s.issueToken(ctx, sn.Auth(), r.Name)
+	if errors.Is(err, errNoSigningSecret) {
+		if _, err := s.AuthEnable(auth.WithCaller(ctx, auth.Trusted), &pb.AuthEnableRequest{}); err != nil { // creates the secret
 			return nil, err
 		}
 		return s.Authenticate(ctx, r)
 	}
-	return &pb.AuthenticateResponse{Header: h, Token: sn.Auth().TokenFor(r.Name, time.Now(), s.o.Logins.tokenTTL())}, nil
+	if err != nil {
+		return nil, toStatus(ctx, err)
+	}
+	return &pb.AuthenticateResponse{Header: h, Token: token}, nil
 }
 
 // UserAdd creates a user. The plaintext password never leaves this node.

@@ -29,7 +29,7 @@ func TestStreamOutlivesToken(t *testing.T) {
 		change(&pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: auth.Root, Role: auth.Root}})
 		change(&pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}})
 		s := NewWatchServer(WatchOptions{Users: func(context.Context, bool) *auth.State { return users }})
-		ctx := auth.WithCaller(t.Context(), &auth.Caller{Token: users.Token(auth.Root, time.Now())})
+		ctx := auth.WithCaller(t.Context(), &auth.Caller{Token: users.SignedToken(auth.Root, time.Now(), auth.TokenTTL)})
 		create := &pb.WatchCreateRequest{Key: []byte("k")}
 
 		old := s.watchedBy(ctx)

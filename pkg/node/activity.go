@@ -39,6 +39,7 @@ func (n *Node) recordElection(cs, last *pb.ClusterState) {
 func (n *Node) addActivity(s *pb.NodeState) {
 	a := &n.activity
 	s.Clients = a.clients.Report()
+	s.Clients.WithoutUser = a.clients.Userless(n.mvcc.Snapshot().Auth().LacksUser)
 	wait := n.hub.LongWait()
 	s.Clients.WaitingWatches, s.Clients.WatchWaitNanos = int64(wait.Watches), int64(wait.Longest)
 	for _, l := range n.listeners {

@@ -67,6 +67,11 @@ func (n *Node) knowUsers(ctx context.Context) error {
 	return n.allNodes(ctx, "users and roles can be created", protocol.Users)
 }
 
+// knowHashedTokens is like knowLeases, for tokens without a signature.
+func (n *Node) knowHashedTokens(ctx context.Context) error {
+	return n.allNodes(ctx, "tokens need no secret in the bucket", protocol.HashedTokens)
+}
+
 // allNodes returns a *primary.OldNodesError if a registered node lacks the feature. The argument
 // what says, for that error, what becomes possible after the upgrade.
 func (n *Node) allNodes(ctx context.Context, what string, f protocol.Feature) error {

@@ -143,7 +143,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Settings: n.o.settings(), Live: n.o.settings,
 		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.health.LosesVote,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
-		LoadMetrics: n.meters.loading,
+		LoadMetrics: n.meters.loading, KnowHashedTokens: n.knowHashedTokens,
 	}
 	if n.o.Profile == etcdapi.ProfileEtcd {
 		cfg.KnowLeases, cfg.KnowUsers = n.knowLeases, n.knowUsers

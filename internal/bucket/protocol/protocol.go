@@ -16,9 +16,10 @@ const (
 	V1 Version = iota + 1 // 0.1.0
 	V2                    // 0.2.0 to 0.4.0
 	V3                    // 0.5.0
-	V4
+	V4                    // up to 0.10.0
+	V5
 
-	Current = V4
+	Current = V5
 )
 
 // Feature is something that only some versions can do.
@@ -31,6 +32,8 @@ const (
 	DeferredSeals      Feature = "keep the writes of a Primary whose seal is deferred"
 	CopyBeforeElection Feature = "copy records before an election"
 	RecordedSettings   Feature = "report its settings, and follow the recorded ones"
+	HashedTokens       Feature = "accept the tokens whose hash is recorded"
+	ClientsAreUsers    Feature = "treat a client certificate as its user"
 )
 
 // added lists what each version can do in addition to the one before it.
@@ -38,6 +41,7 @@ var added = map[Version][]Feature{
 	V2: {Leases, Users},
 	V3: {Reservations, DeferredSeals},
 	V4: {RecordedSettings, CopyBeforeElection},
+	V5: {HashedTokens, ClientsAreUsers},
 }
 
 // Can reports whether processes of version v have the feature. Versions later than Current have

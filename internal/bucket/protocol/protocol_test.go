@@ -12,6 +12,7 @@ func TestWhatVersionsCanDo(t *testing.T) {
 		1: nil,
 		2: {Leases, Users},
 		3: {Leases, Users, Reservations, DeferredSeals},
+		4: {Leases, Users, Reservations, DeferredSeals, RecordedSettings, CopyBeforeElection},
 	}
 	for _, features := range added {
 		for _, f := range features {

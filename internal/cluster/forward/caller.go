@@ -11,7 +11,8 @@ import (
 )
 
 // ofCaller wraps a request with the caller's identity, so that the Primary can check the caller's permissions when it
-// executes the request. A request from auth.Trusted is not wrapped, so every version understands it.
+// executes the request. A request from auth.Trusted or from a client certificate is not wrapped, so every version
+// understands it.
 //
 // gRPC ends a stream if a message can't be encoded or is too large, and all clients share this stream. The identity is
 // the only part of a request that contains strings, and the only part whose size the function encode hasn't checked. So
@@ -25,6 +26,9 @@ func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, 
 	if b, err := proto.Marshal(of); err != nil || len(b) > MaxRequestBytes {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken
 	}
+	if c.Right.OfClient() && c.Token == "" {
+		return &pb.ForwardRequest{Request: req.Request, Client: of}, nil
+	}
 	of.Request = req
 	return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: of}}, nil
 }
@@ -32,9 +36,13 @@ func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, 
 // callerOf is the inverse of ofCaller. It returns a context that identifies the caller, and the unwrapped request.
 func callerOf(ctx context.Context, req *pb.ForwardRequest) (context.Context, *pb.ForwardRequest) {
 	of := req.GetOfCaller()
-	if of == nil {
+	switch {
+	case of != nil:
+		req = &pb.ForwardRequest{Id: req.Id, Request: of.GetRequest().GetRequest()}
+	case req.Client != nil:
+		of = req.Client
+	default:
 		return auth.WithCaller(ctx, auth.Trusted), req
 	}
-	inner := &pb.ForwardRequest{Id: req.Id, Request: of.GetRequest().GetRequest()}
-	return auth.WithCaller(ctx, &auth.Caller{Token: of.Token, Name: of.Name, Right: auth.Right(of.Right)}), inner
+	return auth.WithCaller(ctx, &auth.Caller{Token: of.Token, Name: of.Name, Right: auth.Right(of.Right)}), req
 }

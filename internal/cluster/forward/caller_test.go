@@ -26,7 +26,7 @@ func TestCallers(t *testing.T) {
 		return &etcdpb.TxnResponse{}, nil
 	}}
 	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
-	for _, want := range []*auth.Caller{nil, auth.Trusted, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {}} {
+	for _, want := range []*auth.Caller{nil, auth.Trusted, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {Right: auth.Keys, Name: "n"}, {Right: auth.KeysAndUpkeep, Name: "n"}, {}} {
 		ctx := t.Context()
 		if want != nil {
 			ctx = auth.WithCaller(ctx, want)

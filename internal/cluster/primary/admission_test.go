@@ -60,7 +60,7 @@ func TestQuota(t *testing.T) {
 		t.Error("a delete ends the alarm although the history has the value")
 	}
 	disarm := &pb.InternalRaftRequest{Alarm: &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE}}
-	if _, err := r.Administer(auth.WithCaller(ctx, &auth.Caller{Right: auth.Keys}), disarm); !errors.Is(err, auth.ErrForRoot) || !r.QuotaUse().Reached() {
+	if _, err := r.Administer(auth.WithCaller(ctx, &auth.Caller{Name: "joe"}), disarm); !errors.Is(err, auth.ErrOff) || !r.QuotaUse().Reached() {
 		t.Errorf("disarmed by who may not: %v", err)
 	}
 	if _, err := r.Administer(ctx, disarm); err != nil || r.QuotaUse().Reached() {

@@ -25,8 +25,8 @@ const maxAttempts = 4
 // outlives this term, compacts the local store, and tells the replicas to do the same.
 func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	// The node that forwarded the request may not know yet that a permission was revoked.
-	if a := t.access(ctx); !a.All() {
-		return a.Root()
+	if err := t.access(ctx).AllKeys(); err != nil {
+		return err
 	}
 	_, err := t.compact(ctx, rev, true)
 	return err

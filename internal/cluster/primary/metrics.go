@@ -1,15 +1,15 @@
 package primary
 
 import (
+	"cmp"
 	"math"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -148,14 +148,15 @@ func (m *Metrics) begin(epoch record.Epoch, d registry.Durability, quota int64) 
 	m.compactionBlocked.Set(0)
 }
 
-// tenantMetrics exports the most recently recorded quota usage of each role.
+// tenantMetrics exports the most recently recorded usage of the role that is closest to its size quota. Metrics need no
+// login, so they don't name that role.
 type tenantMetrics struct {
 	now atomic.Pointer[[]quota.TenantUse]
 }
 
 var (
-	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "Bytes used by the keys of a role that has a size quota.", []string{"role"}, nil)
-	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "Size quota of a role.", []string{"role"}, nil)
+	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "Bytes used by the role that is closest to its size quota. The label is always \"fullest\"; netsyctl cluster quota list has the names.", []string{"role"}, nil)
+	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "Size quota of that role.", []string{"role"}, nil)
 )
 
 func (t *tenantMetrics) Describe(to chan<- *prometheus.Desc) { to <- tenantInUse; to <- tenantQuota }
@@ -165,14 +166,14 @@ func (t *tenantMetrics) Collect(to chan<- prometheus.Metric) {
 	if all == nil {
 		return
 	}
-	for _, u := range *all {
-		if u.Quota.Bytes > 0 {
-			// Backslashes are doubled, because two roles with one label would fail the whole scrape.
-			role := text.Printable(strings.ReplaceAll(u.Role, `\`, `\\`))
-			to <- prometheus.MustNewConstMetric(tenantInUse, prometheus.GaugeValue, float64(u.InUse), role)
-			to <- prometheus.MustNewConstMetric(tenantQuota, prometheus.GaugeValue, float64(u.Quota.Bytes), role)
-		}
+	limited := slices.DeleteFunc(slices.Clone(*all), func(u quota.TenantUse) bool { return u.Quota.Bytes == 0 })
+	if len(limited) == 0 {
+		return
 	}
+	share := func(u quota.TenantUse) float64 { return float64(u.InUse) / float64(u.Quota.Bytes) }
+	fullest := slices.MaxFunc(limited, func(a, b quota.TenantUse) int { return cmp.Compare(share(a), share(b)) })
+	to <- prometheus.MustNewConstMetric(tenantInUse, prometheus.GaugeValue, float64(fullest.InUse), "fullest")
+	to <- prometheus.MustNewConstMetric(tenantQuota, prometheus.GaugeValue, float64(fullest.Quota.Bytes), "fullest")
 }
 
 func (m *Metrics) backlog() Unflushed {

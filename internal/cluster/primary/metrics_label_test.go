@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -10,10 +11,13 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/quota"
 )
 
-func TestRoleLabelsArePrintable(t *testing.T) {
+func TestMetricsNameNoRole(t *testing.T) {
 	var m tenantMetrics
-	q := auth.Quota{Bytes: 1}
-	m.now.Store(&[]quota.TenantUse{{Role: "a\x1b", Quota: q}, {Role: `a\x1b`, Quota: q}, {Role: "büro", Quota: q}})
+	m.now.Store(&[]quota.TenantUse{
+		{Role: "largest", Quota: auth.Quota{Bytes: 1000}, InUse: 500},
+		{Role: "nearly-full", Quota: auth.Quota{Bytes: 100}, InUse: 90},
+		{Role: "unlimited", Quota: auth.Quota{Writes: 1}, InUse: 7},
+	})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(&m)
 	families, err := reg.Gather()
@@ -21,10 +25,12 @@ func TestRoleLabelsArePrintable(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, series := range families[0].Metric {
-		got = append(got, series.Label[0].GetValue())
+	for _, family := range families {
+		for _, series := range family.Metric {
+			got = append(got, fmt.Sprint(series.Label[0].GetValue(), " ", series.Gauge.GetValue()))
+		}
 	}
-	if want := []string{`a\\x1b`, `a\x1b`, "büro"}; !slices.Equal(got, want) {
+	if want := []string{"fullest 90", "fullest 100"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -177,7 +177,8 @@ func TestCompactChecksPermission(t *testing.T) {
 		{auth.Caller{Name: "joe"}, rpctypes.ErrGRPCPermissionDenied},
 		{auth.Caller{}, rpctypes.ErrGRPCUserEmpty},
 		{auth.Caller{Name: "root"}, nil},
-		{auth.Caller{Right: auth.Keys}, nil},
+		{auth.Caller{Right: auth.Keys, Name: "joe"}, rpctypes.ErrGRPCPermissionDenied},
+		{auth.Caller{Right: auth.Keys, Name: "root"}, nil},
 	} {
 		rev := record.Revision(i + 1)
 		if err := m.term.Compact(auth.WithCaller(t.Context(), &c.caller), rev); !errors.Is(err, c.want) || (m.st.CompactRevision() == rev) != (c.want == nil) {

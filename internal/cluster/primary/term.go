@@ -92,6 +92,8 @@ type Config struct {
 	// KnowUsers returns an *OldNodesError if some nodes don't support users and roles. If it is nil, all nodes are
 	// assumed to support them.
 	KnowUsers func(context.Context) error
+	// KnowHashedTokens is like KnowUsers, for tokens without a signature.
+	KnowHashedTokens func(context.Context) error
 
 	// SlotTimeout is how long the object log may accept nothing before the start fails with ErrStorageUnavailable, or an
 	// active term counts as stalled.
@@ -160,6 +162,7 @@ type Term struct {
 	rules            atomic.Pointer[[]registry.Durability] // see ledger.possible
 	slowed           atomic.Int64                          // the number of writes in slowDown
 	heldRenewals     atomic.Int64                          // the number of renewals in commitRenewal
+	secretAdded      chan struct{}                         // wakes dropSigningSecret
 	compacting       chan struct{}                         // semaphore that serializes compactions
 	handing          chan struct{}                         // semaphore that serializes Drain and HandOver
 	backlog          atomic.Pointer[backlogState]
@@ -239,7 +242,8 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		handing:  make(chan struct{}, 1),
 		over:     make(chan struct{}),
 
-		compacting: make(chan struct{}, 1),
+		compacting:  make(chan struct{}, 1),
+		secretAdded: make(chan struct{}, 1),
 	}
 	t.proof = coalesce.New(func(ctx context.Context) (struct{}, error) { return struct{}{}, t.confirmTerm(ctx) })
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
@@ -316,6 +320,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(t.proof.Run)
 	t.goFunc(func(ctx context.Context) { t.runLeases(ctx, start) })
 	t.goFunc(t.autoCompact)
+	t.goFunc(t.dropSigningSecret)
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)
 	}

@@ -2,7 +2,6 @@ package primary
 
 import (
 	"context"
-	"crypto/rand"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -34,18 +33,18 @@ func (t *Term) access(ctx context.Context) auth.Access {
 	return t.cfg.Store.Snapshot().Auth().Access(auth.CallerOf(ctx), time.Now())
 }
 
-// Administer changes users or roles, enables or disables authentication, renews a token, or disarms the quota alarm. It
-// returns the resulting revision.
+// Administer changes users or roles, enables or disables authentication, records or renews a token, or disarms the
+// quota alarm. It returns the resulting revision.
 func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
 	if req.Alarm != nil {
-		if err := t.access(ctx).Root(); err != nil {
+		if err := t.access(ctx).AllKeys(); err != nil {
 			return 0, err
 		}
 		t.wanted.Store(0)
 		return t.cfg.Store.Snapshot().Revision(), nil
 	}
 	if req.Authenticate != nil {
-		return t.renewToken(ctx, req.Authenticate.SimpleToken)
+		return t.recordToken(ctx, req.Authenticate)
 	}
 	if know := t.cfg.KnowUsers; know != nil && !t.cfg.Store.Snapshot().Auth().Recorded() {
 		if err := t.checkVersions(ctx, know); err != nil {
@@ -56,8 +55,13 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
 		return 0, err
 	}
-	secret := make([]byte, auth.SecretBytes)
-	rand.Read(secret) // rand.Read never fails
+	var secret []byte
+	if req.AuthEnable != nil {
+		var err error
+		if secret, err = t.signingSecret(ctx); err != nil {
+			return 0, err
+		}
+	}
 	rev, err := t.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().Change(req, secret)
 		if err != nil {
@@ -67,6 +71,9 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 		if err == nil && req.AuthUserDelete != nil {
 			t.leases.Disown(req.AuthUserDelete.Name)
 		}
+		if err == nil && secret != nil {
+			t.noteSigningSecret()
+		}
 		t.countTenants(w)
 		return w.Revision(), ch, err
 	}))
@@ -74,19 +81,6 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 		return 0, err
 	}
 	return rev.(record.Revision), nil
-}
-
-// renewToken extends a token that is still valid. It needs no permission other than the token.
-func (t *Term) renewToken(ctx context.Context, token string) (record.Revision, error) {
-	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-		recs, err := w.Auth().Renew(token, s.Now)
-		if err != nil {
-			return nil, nil, err
-		}
-		ch, err := w.ChangeAuth(recs, s)
-		return nil, ch, err
-	})
-	return t.cfg.Store.Snapshot().Revision(), err
 }
 
 // SetQuota gives a role a quota.

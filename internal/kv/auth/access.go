@@ -17,18 +17,35 @@ import (
 type Right int32
 
 const (
-	Nothing      Right = 0
-	Keys         Right = 1 // all keys, and every call that doesn't require Root
-	Everything   Right = 2
-	UntilEnabled Right = 3 // acts as Everything while Auth is off, and as Nothing once it is on, as in etcd
-	firstUnknown Right = 4
+	Nothing       Right = 0
+	Keys          Right = 1 // while Auth is off: all keys, and every call that doesn't require Root
+	Everything    Right = 2
+	UntilEnabled  Right = 3 // Everything while Auth is off, as in etcd
+	KeysAndUpkeep Right = 4 // like Keys, in a profile that serves no Auth calls: while Auth is off, also calls that require Root
+	firstUnknown  Right = 5
 )
+
+// OfClient reports whether r comes from a certificate with the role client.
+func (r Right) OfClient() bool { return r == Keys || r == KeysAndUpkeep }
+
+// while returns what r amounts to. Once Auth is on, only an admin has rights without a user.
+func (r Right) while(enabled bool) Right {
+	switch {
+	case r == Everything:
+		return Everything
+	case enabled, r < Nothing, r >= firstUnknown:
+		return Nothing
+	case r == UntilEnabled, r == KeysAndUpkeep:
+		return Everything
+	}
+	return r
+}
 
 // Caller holds the credentials of a request's sender. The State against which the request runs resolves them to a user
 // and permissions.
 type Caller struct {
 	Token string // from Authenticate; may be empty
-	Name  string // user name from the certificate's common name
+	Name  string // the user that the certificate names
 	Right Right
 }
 
@@ -73,15 +90,7 @@ type Access struct {
 
 // Access returns c's permissions at the given time.
 func (s *State) Access(c *Caller, now time.Time) Access {
-	a := Access{state: s, right: c.Right}
-	switch {
-	case c.Right < Nothing || c.Right >= firstUnknown:
-		a.right = Nothing
-	case c.Right == UntilEnabled && !s.head.Enabled:
-		a.right = Everything
-	case c.Right == UntilEnabled:
-		a.right = Nothing
-	}
+	a := Access{state: s, right: c.Right.while(s.head.Enabled)}
 	switch {
 	case !s.head.Enabled:
 		if a.right == Nothing {
@@ -102,6 +111,11 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 		a.err = rpctypes.ErrGRPCPermissionDenied
 	}
 	return a
+}
+
+// LacksUser reports whether Auth is on, and no user has the name that a certificate gives.
+func (s *State) LacksUser(name string) bool {
+	return s.head.Enabled && name != "" && name != Nameless && s.users[name] == nil
 }
 
 // Roleless returns the access of a user who has no roles.
@@ -125,6 +139,15 @@ func (a Access) Root() error {
 		return rpctypes.ErrGRPCUserNotFound
 	}
 	return rpctypes.ErrGRPCPermissionDenied
+}
+
+// AllKeys returns nil if the caller may use all keys, as root or by its certificate. Such a caller already has access to
+// the whole history.
+func (a Access) AllKeys() error {
+	if a.All() {
+		return nil
+	}
+	return a.Root()
 }
 
 func (a Access) isRoot() bool { return a.user != nil && slices.Contains(a.user.Roles, Root) }

@@ -92,7 +92,7 @@ func TestPermissionTypes(t *testing.T) {
 // TestWhoMay checks every kind of caller, with Auth on and off.
 func TestWhoMay(t *testing.T) {
 	on := New()
-	on.head = head{Enabled: true, Revision: 9, Secret: []byte("secret")}
+	on.head = head{Enabled: true, Revision: 9}
 	on.users["root"] = &authpb.User{Name: []byte("root"), Password: []byte("x"), Roles: []string{"root"}}
 	on.users["joe"] = &authpb.User{Name: []byte("joe"), Password: []byte("y")}
 	off := on.Clone()
@@ -103,7 +103,7 @@ func TestWhoMay(t *testing.T) {
 	same := func(err error) answers { return answers{err, err, err} }
 	joe := answers{nil, denied, denied}
 	keys := answers{nil, ErrForRoot, nil}
-	tokenOf := func(name string) string { return on.Token(name, now) }
+	tokenOf := func(name string) string { return login(t, on, name, now, TokenTTL) }
 	for _, c := range []struct {
 		who     string
 		caller  *Caller
@@ -115,7 +115,11 @@ func TestWhoMay(t *testing.T) {
 		{"admin with a bad token", &Caller{Right: Everything, Token: "x"}, answers{}, same(invalid)},
 		{"admin like etcd", &Caller{Right: UntilEnabled}, answers{}, same(empty)},
 		{"admin like etcd with root's token", &Caller{Right: UntilEnabled, Token: tokenOf("root")}, answers{}, answers{}},
-		{"client", &Caller{Right: Keys}, keys, keys},
+		{"client without a user", &Caller{Right: Keys, Name: "eve"}, keys, same(denied)},
+		{"client joe", &Caller{Right: Keys, Name: "joe"}, keys, joe},
+		{"client root", &Caller{Right: Keys, Name: "root"}, keys, answers{}},
+		{"client without a user, in profile kubernetes", &Caller{Right: KeysAndUpkeep, Name: "eve"}, answers{}, same(denied)},
+		{"client joe, in profile kubernetes", &Caller{Right: KeysAndUpkeep, Name: "joe"}, answers{}, joe},
 		{"client with joe's token", &Caller{Right: Keys, Token: tokenOf("joe")}, keys, joe},
 		{"client with root's token", &Caller{Right: Keys, Token: tokenOf("root")}, keys, answers{}},
 		{"nobody", &Caller{}, same(ErrOff), same(empty)},

@@ -24,7 +24,7 @@ type change struct {
 }
 
 // Change returns the records that apply the single request in r, or none if it changes nothing. It fails with etcd's
-// errors. secret is a fresh signing secret, used by AuthEnable.
+// errors. secret is a fresh signing secret for AuthEnable, or nil if no node needs one.
 func (s *State) Change(r *pb.InternalRaftRequest, secret []byte) ([]record.Record, error) {
 	c := &change{State: s}
 	var err error
@@ -102,18 +102,18 @@ func (c *change) putRole(r *authpb.Role) error {
 	return err
 }
 
-// enable turns Auth on. As in etcd, that doesn't increment the auth revision. It also adds the signing secret to a
-// state imported from etcd, which lacks a secret.
+// enable turns Auth on. As in etcd, that doesn't increment the auth revision. If Auth is on already, it only adds a
+// missing signing secret, which is how an older node asks for one.
 func (c *change) enable(secret []byte) ([]record.Record, error) {
 	switch root := c.users[Root]; {
-	case c.head.Enabled && len(c.head.Secret) > 0:
+	case c.head.Enabled && (c.CanSign() || secret == nil):
 		return nil, nil
 	case root == nil:
 		return nil, rpctypes.ErrGRPCRootUserNotExist
 	case !slices.Contains(root.Roles, Root):
 		return nil, rpctypes.ErrGRPCRootRoleNotExist
 	}
-	c.setHead(head{Enabled: true, Revision: c.head.Revision, Secret: secret})
+	c.setHead(head{Enabled: true, Revision: c.head.Revision, EnabledAt: c.head.Revision, Secret: secret})
 	return c.records, nil
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // Import converts etcd's users and roles to records at the given revision. The maps hold encoded authpb messages, keyed
-// by name. The records include no signing secret; the first login creates the secret.
+// by name.
 func Import(at record.Revision, enabled bool, revision uint64, users, roles map[string][]byte) ([]record.Record, error) {
 	c := &change{State: New()}
 	for name, b := range users {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,37 +9,77 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A token stays valid while it is in use. Its signed expiry time can't change, so the extended time is stored in a
-// record, which all nodes see and which survives restarts.
+// A token is valid while a record holds its hash and a later expiry time. All nodes see that record, and it survives
+// restarts. A login writes it, and renewals move the time for as long as the token is in use.
 const (
-	// tokensPrefix, followed by a token without its signature, is the key of such a record. The value is the expiry
-	// time in decimal Unix seconds.
+	// tokensPrefix, followed by a token's id, is the key of such a record. The value is the expiry time in decimal Unix
+	// seconds.
 	tokensPrefix = record.AuthPrefix + "tokens/"
 
-	// RenewAfter is the time since a token's issue or last renewal after which its next use renews it. So a client that
-	// logs in for each short job causes no writes.
+	// RenewAfter is the time since a token's issue or last renewal after which its next use renews it. Until then, a
+	// node gives the same token to each login of its user. So a client that logs in for each short job causes few writes.
 	RenewAfter = 10 * time.Minute
 
-	// maxRenewed limits the number of renewed tokens per user, because every change to the auth state copies all
-	// renewed tokens.
+	// maxRenewed is the number of a user's tokens beyond which none is renewed, because every change to the auth state
+	// copies all tokens. Logins are never refused.
 	maxRenewed = 10_000
-	// maxPruned limits the records of expired tokens that one renewal deletes.
-	maxPruned = 1000
+	// maxPrunedBytes limits the ids of the expired tokens that one login or renewal deletes, to about a thousand usual
+	// ones. A limit on their number would let long user names make the revision too large, and so refuse every login.
+	maxPrunedBytes = 64 << 10
 )
 
 var errTooManyTokens = status.Errorf(codes.ResourceExhausted, "netsy: the user already has %d renewed tokens", maxRenewed)
+
+// LoginRequest returns the request that records a NewToken, after CheckPassword has accepted the user's password in s.
+func (s *State) LoginRequest(user, token string) *pb.InternalRaftRequest {
+	return &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{Name: user, Password: encode(s.users[user].Password), SimpleToken: token}}
+}
+
+// Login returns the records for a LoginRequest. It fails if the password has changed since it was checked.
+func (s *State) Login(r *pb.InternalAuthenticateRequest, now time.Time) ([]record.Record, error) {
+	t, ok := parseToken(r.SimpleToken)
+	id, _ := s.lookUp(t)
+	switch {
+	case !s.head.Enabled:
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
+	case !ok, id == "", encode(s.users[t.user].Password) != r.Password:
+		return nil, rpctypes.ErrGRPCAuthFailed
+	}
+	return s.setExpiry(id, t.ttl, now), nil
+}
+
+// SamePassword reports whether a user exists in both states, with the same password.
+func (s *State) SamePassword(other *State, user string) bool {
+	a, b := s.users[user], other.users[user]
+	return a != nil && b != nil && bytes.Equal(a.Password, b.Password)
+}
+
+// HasRecorded reports whether a token has a record, which may have expired.
+func (s *State) HasRecorded(token string) bool {
+	t, _ := parseToken(token)
+	_, expiry := s.lookUp(t)
+	return expiry != 0
+}
+
+// Fresh reports whether a token is valid, and was issued less than RenewAfter ago.
+func (s *State) Fresh(token string, now time.Time) bool {
+	t, _ := parseToken(token)
+	return s.owner(token, now) != nil && !t.renewalDue(t.until, now)
+}
 
 // Renewal returns the request that renews a token, and the name of the token's user. The request is nil if the token is
 // invalid, or was issued or renewed less than RenewAfter ago.
 func (s *State) Renewal(token string, now time.Time) (r *pb.InternalRaftRequest, user string) {
 	t, ok := parseToken(token)
-	if !ok || !t.renewalDue(s.expiry(t), now) || !s.head.Enabled || s.owner(token, now) == nil {
+	_, expiry := s.lookUp(t)
+	if !ok || !s.head.Enabled || now.Unix() >= expiry || !t.renewalDue(expiry, now) {
 		return nil, ""
 	}
 	return &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{SimpleToken: token}}, t.user
@@ -65,37 +106,45 @@ func (s *State) Renew(token string, now time.Time) ([]record.Record, error) {
 		return nil, nil
 	}
 	t, _ := parseToken(token)
-	var ended []string
-	others, sameUser := 0, encode([]byte(t.user))+"."
-	for id, end := range s.renewed {
-		switch {
-		case id == t.id:
-		case end <= now.Unix():
-			ended = append(ended, id)
-		case strings.HasPrefix(id, sameUser):
+	others, sameUser := -1, idPrefix(t.user)
+	for id, expiry := range s.expiries {
+		if expiry > now.Unix() && strings.HasPrefix(id, sameUser) {
 			others++
 		}
 	}
 	if others >= maxRenewed {
 		return nil, errTooManyTokens
 	}
-	c := &change{State: s}
-	c.put(tokensPrefix+t.id, fmt.Append(nil, now.Add(t.ttl).Unix()))
-	slices.Sort(ended)
-	for _, id := range ended[:min(len(ended), maxPruned)] {
-		c.delete(tokensPrefix + id)
-	}
-	return c.records, nil
+	id, _ := s.lookUp(t)
+	return s.setExpiry(id, t.ttl, now), nil
 }
 
-// expiry returns when a token expires, in Unix seconds.
-func (s *State) expiry(t token) int64 { return max(t.until, s.renewed[t.id]) }
+// setExpiry returns the records that let the token with this id live for ttl, and that prune expired tokens.
+func (s *State) setExpiry(id string, ttl time.Duration, now time.Time) []record.Record {
+	var expired []string
+	for other, expiry := range s.expiries {
+		if other != id && expiry <= now.Unix() {
+			expired = append(expired, other)
+		}
+	}
+	slices.Sort(expired)
+	c := &change{State: s}
+	c.put(tokensPrefix+id, fmt.Append(nil, now.Add(ttl).Unix()))
+	size := 0
+	for _, other := range expired {
+		if size += len(other); size > maxPrunedBytes {
+			break
+		}
+		c.delete(tokensPrefix + other)
+	}
+	return c.records
+}
 
-func (s *State) applyRenewal(id string, r *record.Record) (err error) {
+func (s *State) applyExpiry(id string, r *record.Record) (err error) {
 	if r.Deleted {
-		delete(s.renewed, id)
+		delete(s.expiries, id)
 		return nil
 	}
-	s.renewed[id], err = strconv.ParseInt(string(r.Value), 10, 64)
+	s.expiries[id], err = strconv.ParseInt(string(r.Value), 10, 64)
 	return err
 }

@@ -30,7 +30,7 @@ func use(t *testing.T, s *State, token string, at time.Time) int {
 		t.Fatal(err)
 	}
 	for i := range recs {
-		if signature := strings.Split(token, ".")[2]; strings.Contains(string(recs[i].Key), signature) {
+		if secret := strings.Split(token, ".")[2]; strings.Contains(string(recs[i].Key), secret) {
 			t.Errorf("the key %s holds the token", recs[i].Key)
 		}
 		if err := s.Apply(&recs[i]); err != nil {
@@ -42,7 +42,7 @@ func use(t *testing.T, s *State, token string, at time.Time) int {
 
 func TestTokenInUseLivesOn(t *testing.T) {
 	s := withJoe(t)
-	unused, used, revision := s.Token("joe", now.Add(-time.Second)), s.Token("joe", now), s.Revision()
+	unused, used, revision := login(t, s, "joe", now.Add(-time.Second), TokenTTL), login(t, s, "joe", now, TokenTTL), s.Revision()
 	at, writes := now, 0
 	for range 24 * 60 {
 		if at = at.Add(time.Minute); s.owner(used, at) == nil {
@@ -50,14 +50,15 @@ func TestTokenInUseLivesOn(t *testing.T) {
 		}
 		writes += use(t, s, used, at)
 	}
-	if want := int(24 * time.Hour / RenewAfter); writes != want || s.Revision() != revision {
+	const pruned = 1 // the unused token
+	if want := int(24*time.Hour/RenewAfter) + pruned; writes != want || s.Revision() != revision {
 		t.Errorf("%d writes in a day, want %d; auth_revision went from %d to %d", writes, want, revision, s.Revision())
 	}
 	if s.owner(unused, at) != nil || use(t, s, unused, at) != 0 {
 		t.Error("a token that wasn't used is still good")
 	}
 	if forged := used[:len(used)-2] + "AA"; forged != used && use(t, s, forged, at.Add(RenewAfter)) != 0 {
-		t.Error("a token with a wrong signature was renewed")
+		t.Error("a token with a wrong secret was renewed")
 	}
 	changed := s.Clone()
 	if _, err := do(t, changed, password("joe", "bmV3")); err != nil || changed.owner(used, at) != nil {
@@ -68,8 +69,8 @@ func TestTokenInUseLivesOn(t *testing.T) {
 	}
 
 	at = at.Add(TokenTTL)
-	if n := use(t, s, s.Token("root", at), at.Add(RenewAfter)); n != 2 || len(s.renewed) != 1 {
-		t.Errorf("the next renewal wrote %d records, and left those of %v", n, s.renewed)
+	if login(t, s, "root", at, TokenTTL); len(s.expiries) != 1 {
+		t.Errorf("the next login left the records of %v", s.expiries)
 	}
 }
 
@@ -77,12 +78,12 @@ func TestRenewedTokensAreBounded(t *testing.T) {
 	s := withJoe(t)
 	at := now.Add(RenewAfter)
 	for i := range maxRenewed {
-		s.renewed[fmt.Sprint(encode([]byte("joe")), ".", i)] = at.Unix() + 1
+		s.expiries[fmt.Sprint(encode([]byte("joe")), ".", i)] = at.Unix() + 1
 	}
-	if _, err := s.Renew(s.Token("joe", now), at); !errors.Is(err, errTooManyTokens) {
+	if _, err := s.Renew(login(t, s, "joe", now, TokenTTL), at); !errors.Is(err, errTooManyTokens) {
 		t.Errorf("one more of the same user: %v", err)
 	}
-	if n := use(t, s, s.Token("root", now), at); n != 1 {
+	if n := use(t, s, login(t, s, "root", now, TokenTTL), at); n != 1 {
 		t.Errorf("one of another user: %d records", n)
 	}
 }
@@ -90,7 +91,7 @@ func TestRenewedTokensAreBounded(t *testing.T) {
 func TestTokenKeepsItsOwnLifetime(t *testing.T) {
 	const ttl = time.Minute
 	s, at := withJoe(t), now
-	token := s.TokenFor("joe", now, ttl)
+	token := login(t, s, "joe", now, ttl)
 	for range 100 {
 		if at = at.Add(RenewalInterval(token)); s.owner(token, at) == nil || use(t, s, token, at) != 1 {
 			t.Fatalf("the token in use has ended, or wasn't renewed, after %v", at.Sub(now))
@@ -99,7 +100,7 @@ func TestTokenKeepsItsOwnLifetime(t *testing.T) {
 	if s.owner(token, at.Add(ttl-time.Second)) == nil || s.owner(token, at.Add(ttl)) != nil {
 		t.Error("the token doesn't end one lifetime after its last use")
 	}
-	for _, longer := range []string{token + "0", strings.TrimSuffix(token, ".60"), s.Token("joe", now) + ".7200"} {
+	for _, longer := range []string{token + "0", strings.TrimSuffix(token, ".60"), login(t, s, "joe", now, TokenTTL) + ".7200"} {
 		if s.owner(longer, now) != nil {
 			t.Errorf("a client has changed the lifetime: %s", longer)
 		}

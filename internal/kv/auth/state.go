@@ -27,26 +27,27 @@ const (
 // State holds all users and roles at one revision. Its creator may Apply records to it. After that it is read-only, and
 // safe for concurrent use.
 type State struct {
-	head    head
-	users   map[string]*authpb.User // values are replaced, never modified
-	roles   map[string]*authpb.Role
-	quotas  map[string]Quota           // by role
-	renewed map[string]int64           // extended expiry times, by token id
-	rows    map[string]record.KeyState // revisions and version of each auth record, by key
+	head     head
+	users    map[string]*authpb.User // values are replaced, never modified
+	roles    map[string]*authpb.Role
+	quotas   map[string]Quota           // by role
+	expiries map[string]int64           // of tokens, in Unix seconds, by id
+	rows     map[string]record.KeyState // revisions and version of each auth record, by key
 }
 
 // head is the value of record.AuthKey.
 type head struct {
-	Enabled  bool   `json:"enabled"`
-	Revision uint64 `json:"revision"`         // etcd's auth_revision, which counts changes
-	Secret   []byte `json:"secret,omitempty"` // signs tokens
+	Enabled   bool   `json:"enabled"`
+	Revision  uint64 `json:"revision"`             // etcd's auth_revision, which counts changes
+	EnabledAt uint64 `json:"enabled_at,omitempty"` // the auth_revision since which tokens count
+	Secret    []byte `json:"secret,omitempty"`     // signs tokens for older nodes; see signed.go
 }
 
 // New returns an empty State.
 func New() *State {
 	return &State{
 		head: head{Revision: 1}, users: map[string]*authpb.User{}, roles: map[string]*authpb.Role{},
-		quotas: map[string]Quota{}, renewed: map[string]int64{}, rows: map[string]record.KeyState{},
+		quotas: map[string]Quota{}, expiries: map[string]int64{}, rows: map[string]record.KeyState{},
 	}
 }
 
@@ -54,7 +55,7 @@ func New() *State {
 func (s *State) Clone() *State {
 	return &State{
 		head: s.head, users: maps.Clone(s.users), roles: maps.Clone(s.roles),
-		quotas: maps.Clone(s.quotas), renewed: maps.Clone(s.renewed), rows: maps.Clone(s.rows),
+		quotas: maps.Clone(s.quotas), expiries: maps.Clone(s.expiries), rows: maps.Clone(s.rows),
 	}
 }
 
@@ -83,7 +84,7 @@ func (s *State) Apply(r *record.Record) error {
 	case strings.HasPrefix(key, rolesPrefix):
 		err = apply(s.roles, key[len(rolesPrefix):], r, &authpb.Role{})
 	case strings.HasPrefix(key, tokensPrefix):
-		err = s.applyRenewal(key[len(tokensPrefix):], r)
+		err = s.applyExpiry(key[len(tokensPrefix):], r)
 	case strings.HasPrefix(key, quotasPrefix) && r.Deleted:
 		delete(s.quotas, key[len(quotasPrefix):])
 	case strings.HasPrefix(key, quotasPrefix):

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 
 // do applies a request to s at the next revision, as a Primary does, and returns its records.
 func do(t interface{ Fatal(...any) }, s *State, r *pb.InternalRaftRequest) ([]record.Record, error) {
-	recs, err := s.Change(r, []byte("secret"))
+	recs, err := s.Change(r, nil)
 	last := record.Revision(0)
 	for _, k := range s.rows {
 		last = max(last, k.ModRevision)
@@ -34,6 +35,28 @@ func do(t interface{ Fatal(...any) }, s *State, r *pb.InternalRaftRequest) ([]re
 		}
 	}
 	return recs, err
+}
+
+// commit applies records to s.
+func commit(t testing.TB, s *State, recs []record.Record) {
+	t.Helper()
+	for i := range recs {
+		if err := s.Apply(&recs[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// login returns a new token of the user, and records it in s.
+func login(t testing.TB, s *State, user string, at time.Time, ttl time.Duration) string {
+	t.Helper()
+	token := NewToken(user, at, ttl)
+	recs, err := s.Login(s.LoginRequest(user, token).Authenticate, at)
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit(t, s, recs)
+	return token
 }
 
 type request = pb.InternalRaftRequest
@@ -193,7 +216,7 @@ func TestTokens(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	token := s.Token("joe", now)
+	token := login(t, s, "joe", now, TokenTTL)
 	whose := func(s *State, token string, at time.Time) string {
 		if u := s.owner(token, at); u != nil {
 			return string(u.Name)
@@ -219,24 +242,79 @@ func TestTokens(t *testing.T) {
 	} {
 		c := s.Clone()
 		for _, r := range changes {
-			recs, err := c.Change(r, []byte("another secret"))
-			if err != nil {
+			if _, err := do(t, c, r); err != nil {
 				t.Fatal(err)
-			}
-			for i := range recs {
-				if err := c.Apply(&recs[i]); err != nil {
-					t.Fatal(err)
-				}
 			}
 		}
 		if got := whose(c, token, now); got != "" {
 			t.Errorf("%s: the token is still %q's", name, got)
 		}
 	}
-	unsigned := s.Clone()
-	unsigned.head.Secret = nil
-	if whose(unsigned, unsigned.Token("joe", now), now) != "" {
-		t.Error("a token without a secret is good")
+}
+
+// Whoever reads the records, in the bucket or a backup, finds nothing that serves as a token's secret, or signs one.
+func TestRecordsSufficeForNoLogin(t *testing.T) {
+	s := withJoe(t)
+	text := login(t, s, "root", now, TokenTTL)
+	issued, _ := parseToken(text)
+	guesses := [][]byte{nil, s.users["root"].Password, issued.digest(s.head.Secret, s.users["root"])}
+	for id := range s.expiries {
+		hash, _ := decode(strings.TrimPrefix(id, idPrefix("root")))
+		guesses = append(guesses, hash, issued.digest(hash, s.users["root"]))
+	}
+	for _, guess := range guesses {
+		forged := issued
+		if forged.secret = guess; s.owner(forged.String(), now) != nil {
+			t.Errorf("%s is root's token", forged)
+		}
+	}
+	if s.CanSign() || s.owner(text, now) == nil {
+		t.Errorf("want no signing secret, and a valid token: %+v", s)
+	}
+}
+
+// A login counts only if the password that the node has checked is still the user's.
+func TestLoginIsOvertaken(t *testing.T) {
+	for r, want := range map[*request]error{
+		password("joe", "bmV3"): rpctypes.ErrGRPCAuthFailed,
+		userDelete("joe"):       rpctypes.ErrGRPCAuthFailed,
+		disable:                 rpctypes.ErrGRPCAuthNotEnabled,
+		roleAdd("unrelated"):    nil,
+	} {
+		s := withJoe(t)
+		login := s.LoginRequest("joe", NewToken("joe", now, TokenTTL))
+		if _, err := do(t, s, r); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Login(login.Authenticate, now); err != want {
+			t.Errorf("after %v: got %v, want %v", r, err, want)
+		}
+	}
+}
+
+// The tokens of 0.10.0 are issued, accepted and renewed for as long as there is a signing secret, and no longer.
+func TestSignedTokens(t *testing.T) {
+	const released = "am9l.1800003600.CndTikBRehsv_XrrdIbPeP02NaBOqR63BI6ipdGFQYE" // what 0.10.0 issues in this state
+	s, at := withJoe(t), time.Unix(1_800_000_000, 0)
+	recs, err := s.Change(enable, []byte("secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit(t, s, recs)
+	if got := s.SignedToken("joe", at, TokenTTL); got != released {
+		t.Errorf("got %s, want %s", got, released)
+	}
+	use(t, s, released, at.Add(RenewAfter))
+	if s.expiries["am9l.1800003600"] == 0 || s.owner(released, at.Add(TokenTTL)) == nil {
+		t.Errorf("the token wasn't renewed as 0.10.0 does it: %v", s.expiries)
+	}
+	revision := s.Revision()
+	commit(t, s, s.DropSecret())
+	if s.owner(released, at) != nil || s.owner(s.SignedToken("joe", at, TokenTTL), at) != nil {
+		t.Error("a signed token outlives the secret")
+	}
+	if !s.Enabled() || s.Revision() != revision || s.DropSecret() != nil {
+		t.Errorf("want only the secret gone: %+v", s.head)
 	}
 }
 
@@ -265,13 +343,14 @@ func FuzzToken(f *testing.F) {
 	s := New()
 	s.head = head{Enabled: true, Secret: []byte("secret")}
 	s.users["u"] = &authpb.User{Name: []byte("u"), Password: []byte("p")}
-	f.Add(s.Token("u", now))
-	f.Add("dY" + s.Token("u", now)[2:]) // another spelling of the name in base64
+	recorded, signed := login(f, s, "u", now, TokenTTL), s.SignedToken("u", now, TokenTTL)
+	f.Add(recorded)
+	f.Add(signed)
+	f.Add("dY" + signed[2:]) // another spelling of the name in base64
 	f.Add("..")
 	f.Add("dQ.9999999999.")
-	issued, _ := parseToken(s.Token("u", now))
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, _ := parseToken(text); s.owner(text, now) != nil && !reflect.DeepEqual(got, issued) {
+		if got, _ := parseToken(text); s.owner(text, now) != nil && got.String() != recorded && got.String() != signed {
 			t.Fatalf("%q is good", text)
 		}
 	})

@@ -2,9 +2,11 @@ package auth
 
 import (
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,14 +21,11 @@ import (
 // TokenTTL is the default lifetime of a token after its issue or renewal.
 const TokenTTL = time.Hour
 
-// SecretBytes is the length of the secret that signs tokens.
+// SecretBytes is the length of a token's secret, and of the signing secret.
 const SecretBytes = 32
 
 // errNoPassword has the same code and message as in etcd.
 var errNoPassword = status.Error(codes.Unknown, "auth: authentication failed, password was given for no password user")
-
-// CanSign reports whether there is a signing secret. A state imported from etcd has none at first.
-func (s *State) CanSign() bool { return len(s.head.Secret) > 0 }
 
 // NoPassword reports whether a user can authenticate only with a certificate.
 func NoPassword(o *authpb.UserAddOptions) bool { return o != nil && o.NoPassword }
@@ -47,29 +46,33 @@ func (s *State) CheckPassword(user, password string) error {
 	return nil
 }
 
-// Token issues a token for a user who has a password. It consists of the user's name, the expiry time and a signature.
-// The signature covers the password hash, so changing the password or deleting the user invalidates the token.
-func (s *State) Token(user string, now time.Time) string { return s.TokenFor(user, now, TokenTTL) }
+// NewToken returns a token with a random secret. It is valid once the records of State.Login are applied. ttl must be a
+// whole number of seconds.
+func NewToken(user string, now time.Time, ttl time.Duration) string {
+	return token{user: user, until: now.Add(ttl).Unix(), ttl: ttl, secret: NewSecret()}.String()
+}
 
-// TokenFor is like Token, with a lifetime of ttl, which must be a whole number of seconds. A lifetime other than
-// TokenTTL is stored as a fourth, signed part of the token, so that every node renews the token by the same amount,
-// regardless of its own settings.
-func (s *State) TokenFor(user string, now time.Time, ttl time.Duration) string {
-	until := now.Add(ttl).Unix()
-	text := encode([]byte(user)) + "." + strconv.FormatInt(until, 10) + "." + encode(s.sign(s.users[user], until, ttl))
-	if ttl != TokenTTL {
-		text += "." + strconv.FormatInt(int64(ttl/time.Second), 10)
-	}
-	return text
+// NewSecret returns SecretBytes random bytes.
+func NewSecret() []byte {
+	secret := make([]byte, SecretBytes)
+	rand.Read(secret) // rand.Read never fails
+	return secret
 }
 
 // token is a parsed token.
 type token struct {
-	user      string
-	until     int64
-	ttl       time.Duration
-	signature []byte
-	id        string // the text before the signature; not secret
+	user   string
+	until  int64         // the expiry time at its issue, in Unix seconds
+	ttl    time.Duration // part of the token, so that every node renews it by the same amount, whatever its own settings
+	secret []byte        // random, or a signature (see signed.go)
+}
+
+func (t token) String() string {
+	text := encode([]byte(t.user)) + "." + strconv.FormatInt(t.until, 10) + "." + encode(t.secret)
+	if t.ttl != TokenTTL {
+		text += "." + strconv.FormatInt(int64(t.ttl/time.Second), 10)
+	}
+	return text
 }
 
 func parseToken(text string) (t token, ok bool) {
@@ -86,36 +89,53 @@ func parseToken(text string) (t token, ok bool) {
 	}
 	name, err1 := decode(parts[0])
 	until, err2 := strconv.ParseInt(parts[1], 10, 64)
-	signature, err3 := decode(parts[2])
-	id := encode(name) + "." + strconv.FormatInt(until, 10) // re-encode, so that the id doesn't depend on the client's encoding
-	return token{string(name), until, ttl, signature, id}, err1 == nil && err2 == nil && err3 == nil
+	secret, err3 := decode(parts[2])
+	return token{string(name), until, ttl, secret}, err1 == nil && err2 == nil && err3 == nil
 }
 
 // owner returns the token's user, or nil if the token is invalid or expired.
 func (s *State) owner(text string, now time.Time) *authpb.User {
 	t, ok := parseToken(text)
-	if !ok || now.Unix() >= s.expiry(t) {
+	if _, expiry := s.lookUp(t); !ok || now.Unix() >= expiry {
 		return nil
 	}
-	u := s.users[t.user]
-	if u == nil || len(u.Password) == 0 || !s.CanSign() || !hmac.Equal(t.signature, s.sign(u, t.until, t.ttl)) {
-		return nil
-	}
-	return u
+	return s.users[t.user]
 }
 
-func (s *State) sign(u *authpb.User, until int64, ttl time.Duration) []byte {
-	h := hmac.New(sha256.New, s.head.Secret)
+// lookUp returns the id of a token's record, and when the token expires, in Unix seconds. An invalid token has expired
+// at 0.
+func (s *State) lookUp(t token) (id string, expiry int64) {
+	u := s.users[t.user]
+	if u == nil || len(u.Password) == 0 {
+		return "", 0
+	}
+	if s.hasSigned(t, u) {
+		id = idPrefix(t.user) + strconv.FormatInt(t.until, 10)
+		return id, max(t.until, s.expiries[id])
+	}
+	// A reader of the bucket sees the id, but can't compute the token's secret from it. The id changes with the password,
+	// and whenever Auth is enabled, so that the token then has no record any more.
+	key := binary.BigEndian.AppendUint64(slices.Clip(t.secret), s.head.EnabledAt)
+	id = idPrefix(t.user) + encode(t.digest(key, u))
+	return id, s.expiries[id]
+}
+
+// idPrefix begins the ids of all of a user's tokens.
+func idPrefix(user string) string { return encode([]byte(user)) + "." }
+
+// digest returns an HMAC of the token's times, and of its user's name and password hash.
+func (t token) digest(key []byte, u *authpb.User) []byte {
+	h := hmac.New(sha256.New, key)
 	var n [8]byte
 	for _, part := range [][]byte{u.Name, u.Password} {
 		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
 		h.Write(n[:])
 		h.Write(part)
 	}
-	binary.BigEndian.PutUint64(n[:], uint64(until))
+	binary.BigEndian.PutUint64(n[:], uint64(t.until))
 	h.Write(n[:])
-	if ttl != TokenTTL {
-		binary.BigEndian.PutUint64(n[:], uint64(ttl))
+	if t.ttl != TokenTTL {
+		binary.BigEndian.PutUint64(n[:], uint64(t.ttl))
 		h.Write(n[:])
 	}
 	return h.Sum(nil)

@@ -21,6 +21,8 @@ type Clients struct {
 	ClientExpires   time.Time `json:"client_expires_at,omitzero"`
 	ExpiringClient  string    `json:"expiring_client,omitempty"`
 
+	WithoutUser []string `json:"certificates_without_user,omitempty"`
+
 	RefusedHandshakes int64   `json:"refused_handshakes"`
 	LastRefusal       string  `json:"last_refusal,omitempty"`
 	Writes            int64   `json:"writes"`
@@ -50,6 +52,7 @@ func clientsOf(c *peerpb.Clients) *Clients {
 		DueCertificates: c.DueCertificates, ClientExpires: unixOrZero(c.ClientExpiresUnix), ExpiringClient: c.ExpiringClient,
 		RefusedHandshakes: c.RefusedHandshakes, LastRefusal: c.LastRefusal, Writes: c.Writes, FailedWrites: c.FailedWrites,
 		WriteMedian: time.Duration(c.WriteMedianNanos).Seconds(), WriteP99: time.Duration(c.WriteP99Nanos).Seconds(),
+		WithoutUser:    c.WithoutUser,
 		WaitingWatches: c.WaitingWatches, WatchWait: time.Duration(c.WatchWaitNanos).Seconds(),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -20,6 +21,11 @@ func (c *Collector) readAnswers(ctx context.Context, r *Reading) error {
 }
 
 func redactAnswers(v *View) {
+	if v.Users != nil {
+		for i := range v.Users.Quotas {
+			v.Users.Quotas[i].Role = ""
+		}
+	}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Error != "" {
@@ -34,6 +40,7 @@ func redactAnswers(v *View) {
 		s.Warning = redact(s.Warning)
 		if s.Clients != nil {
 			s.Clients.ExpiringClient = ""
+			s.Clients.WithoutUser = make([]string, len(s.Clients.WithoutUser)) // keeps only their number
 		}
 		if s.Fault != nil {
 			s.Fault.Reason = redact(s.Fault.Reason)
@@ -87,7 +94,8 @@ func (v *View) addNodes(c *registry.Cluster, nodes []registry.Node, members regi
 	for _, n := range nodes {
 		known[n.Ref()] = true
 		v.Nodes = append(v.Nodes, Node{Registered: true, StartCount: n.StartCount, Version: n.Version, ClientURLs: n.ClientURLs, PeerURLs: n.PeerURLs,
-			NodeID: n.NodeID, Incarnation: n.Incarnation, sleeps: n.Sleeps, ListenerURLs: n.ListenerURLs, PlainText: n.PlainText})
+			NodeID: n.NodeID, Incarnation: n.Incarnation, sleeps: n.Sleeps, ListenerURLs: n.ListenerURLs, PlainText: n.PlainText,
+			ExemptsClients: c.Trust != registry.TrustBucket && !n.Protocol.Can(protocol.ClientsAreUsers)})
 	}
 	voters := map[registry.NodeRef]bool{}
 	for _, x := range c.Durability.Voters {

@@ -148,6 +148,7 @@ var checks = []struct {
 	{logFindings, OnBucket, false},
 	{listenerCertificateFindings, OnCertificate, false},
 	{clientFindings, OnClients, false},
+	{userlessFindings, OnClients, false},
 	{lossFindings, OnDisk, false},
 	{backupFindings, OnBucket, false},
 	{encryptionFindings, OnKeyring, false},

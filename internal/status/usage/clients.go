@@ -40,6 +40,7 @@ type Clients struct {
 	newest      int // index of the newest slot
 	lastRefusal string
 	credentials map[shown]credential
+	userless    map[string]time.Time // when each certificate's name was last refused
 }
 
 type slot struct {

@@ -20,7 +20,7 @@ type Keys interface {
 	Has(key string) bool
 }
 
-// customResources is the label for kinds whose names must not be shown.
+// customResources is the label of all kinds that Kubernetes doesn't define itself.
 const customResources = "custom resources"
 
 // largest returns the largest groups of keys, and the total of all other keys. Keys are grouped by Kubernetes kind, or
@@ -81,9 +81,8 @@ type publicKinds struct {
 	lastKind string
 }
 
-// of returns the kind of key, or "" if it isn't a Kubernetes key. A custom resource is named only if it is under the
-// default prefix and its definition exists. Kinds under other prefixes could identify tenants, and a key without a
-// definition may be arbitrary text that only looks like a kind.
+// of returns the kind of key, or "" if it isn't a Kubernetes key. A custom resource's name could identify a tenant or
+// an application, so all that have a definition count as one kind.
 func (p *publicKinds) of(key string) string {
 	k, ok := p.parser.Parse(key)
 	if !ok || !p.parser.Knows(k.Prefix) {
@@ -97,10 +96,7 @@ func (p *publicKinds) of(key string) string {
 	switch {
 	case k.BuiltIn():
 		p.lastKind = k.Resource
-	case !p.keys.Has(k.DefinitionKey()):
-	case k.Prefix == kube.DefaultPrefix:
-		p.lastKind = strings.ToValidUTF8(truncate(k.Kind()), "\uFFFD")
-	default:
+	case p.keys.Has(k.DefinitionKey()):
 		p.lastKind = customResources
 	}
 	return p.lastKind

@@ -233,7 +233,7 @@ func TestLargestNamesOnlyKinds(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %d %d", g.Kind, g.Keys, g.Bytes))
 	}
 	want := []string{
-		"pods 3 1000", "widgets.example.com 1 800", "custom resources 1 700", " 2 600", " 1 500", "customresourcedefinitions 3 3", " 1 1", " 1 9",
+		"custom resources 2 1500", "pods 3 1000", " 2 600", " 1 500", "customresourcedefinitions 3 3", " 1 1", " 1 9",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)

@@ -572,7 +572,7 @@ func (x *NodeState) GetElectorConnected() bool {
 	return false
 }
 
-// Clients describes a node's client port and client listeners, without identifying any client.
+// Clients describes a node's client port and client listeners.
 type Clients struct {
 	state                  protoimpl.MessageState `protogen:"open.v1"`
 	Connections            int64                  `protobuf:"varint,1,opt,name=connections,proto3" json:"connections,omitempty"`
@@ -594,8 +594,10 @@ type Clients struct {
 	// Both are 0 unless a watch has waited long for memory.
 	WaitingWatches int64 `protobuf:"varint,15,opt,name=waiting_watches,json=waitingWatches,proto3" json:"waiting_watches,omitempty"`
 	WatchWaitNanos int64 `protobuf:"varint,16,opt,name=watch_wait_nanos,json=watchWaitNanos,proto3" json:"watch_wait_nanos,omitempty"` // the longest wait
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The names in the certificates that were refused in the last hour because Auth is on, and that still have no user.
+	WithoutUser   []string `protobuf:"bytes,17,rep,name=without_user,json=withoutUser,proto3" json:"without_user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Clients) Reset() {
@@ -738,6 +740,13 @@ func (x *Clients) GetWatchWaitNanos() int64 {
 		return x.WatchWaitNanos
 	}
 	return 0
+}
+
+func (x *Clients) GetWithoutUser() []string {
+	if x != nil {
+		return x.WithoutUser
+	}
+	return nil
 }
 
 // SeenElection records when a node learned of a new Primary.
@@ -3734,8 +3743,11 @@ type ForwardRequest struct {
 	//	*ForwardRequest_Leases
 	//	*ForwardRequest_Users
 	//	*ForwardRequest_OfCaller
-	Request       isForwardRequest_Request `protobuf_oneof:"request"`
-	More          []*ForwardRequest        `protobuf:"bytes,14,rep,name=more,proto3" json:"more,omitempty"` // batched requests, sent only if the Primary's header advertises support
+	Request isForwardRequest_Request `protobuf_oneof:"request"`
+	More    []*ForwardRequest        `protobuf:"bytes,14,rep,name=more,proto3" json:"more,omitempty"` // batched requests, sent only if the Primary's header advertises support
+	// The caller, if it has a certificate with the role client and no token. Its own field request is empty. A Primary up
+	// to 0.10.0 ignores this, and lets such a certificate use all keys.
+	Client        *CallerRequest `protobuf:"bytes,17,opt,name=client,proto3" json:"client,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3911,6 +3923,13 @@ func (x *ForwardRequest) GetOfCaller() *CallerRequest {
 func (x *ForwardRequest) GetMore() []*ForwardRequest {
 	if x != nil {
 		return x.More
+	}
+	return nil
+}
+
+func (x *ForwardRequest) GetClient() *CallerRequest {
+	if x != nil {
+		return x.Client
 	}
 	return nil
 }
@@ -4468,7 +4487,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\x120\n" +
 	"\x11elector_connected\x18H \x01(\bH\x01R\x10electorConnected\x88\x01\x01B\x12\n" +
 	"\x10_following_epochB\x14\n" +
-	"\x12_elector_connected\"\xa3\x05\n" +
+	"\x12_elector_connected\"\xc6\x05\n" +
 	"\aClients\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x03R\vconnections\x121\n" +
 	"\x14listener_connections\x18\x02 \x01(\x03R\x13listenerConnections\x12%\n" +
@@ -4486,7 +4505,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x13client_expires_unix\x18\r \x01(\x03R\x11clientExpiresUnix\x12'\n" +
 	"\x0fexpiring_client\x18\x0e \x01(\tR\x0eexpiringClient\x12'\n" +
 	"\x0fwaiting_watches\x18\x0f \x01(\x03R\x0ewaitingWatches\x12(\n" +
-	"\x10watch_wait_nanos\x18\x10 \x01(\x03R\x0ewatchWaitNanos\"[\n" +
+	"\x10watch_wait_nanos\x18\x10 \x01(\x03R\x0ewatchWaitNanos\x12!\n" +
+	"\fwithout_user\x18\x11 \x03(\tR\vwithoutUser\"[\n" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +
@@ -4722,7 +4742,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06Logged\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x03R\x05first\x12$\n" +
 	"\x03pos\x18\x02 \x01(\v2\x12.netsy.peer.v1.PosR\x03pos\"\b\n" +
-	"\x06Behind\"\xdf\x04\n" +
+	"\x06Behind\"\x95\x05\n" +
 	"\x0eForwardRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12#\n" +
 	"\rtimeout_nanos\x18\x02 \x01(\x03R\ftimeoutNanos\x12\x12\n" +
@@ -4742,7 +4762,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06leases\x18\r \x01(\fH\x00R\x06leases\x12\x16\n" +
 	"\x05users\x18\x0f \x01(\fH\x00R\x05users\x12;\n" +
 	"\tof_caller\x18\x10 \x01(\v2\x1c.netsy.peer.v1.CallerRequestH\x00R\bofCaller\x121\n" +
-	"\x04more\x18\x0e \x03(\v2\x1d.netsy.peer.v1.ForwardRequestR\x04moreB\t\n" +
+	"\x04more\x18\x0e \x03(\v2\x1d.netsy.peer.v1.ForwardRequestR\x04more\x124\n" +
+	"\x06client\x18\x11 \x01(\v2\x1c.netsy.peer.v1.CallerRequestR\x06clientB\t\n" +
 	"\arequest\"\x88\x01\n" +
 	"\rCallerRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
@@ -4946,42 +4967,43 @@ var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	54, // 52: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
 	53, // 53: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
 	52, // 54: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	52, // 55: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	29, // 56: netsy.peer.v1.ReadIndexRequest.asker:type_name -> netsy.peer.v1.NodeRef
-	57, // 57: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	58, // 58: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	56, // 59: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	55, // 60: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 61: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	10, // 62: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
-	9,  // 63: netsy.peer.v1.Vitals.MachinesEntry.value:type_name -> netsy.peer.v1.Machine
-	25, // 64: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	27, // 65: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	30, // 66: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	32, // 67: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	36, // 68: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	38, // 69: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	19, // 70: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	15, // 71: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	41, // 72: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	52, // 73: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	34, // 74: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	24, // 75: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	28, // 76: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	31, // 77: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 78: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	37, // 79: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	39, // 80: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	20, // 81: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	16, // 82: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	45, // 83: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	55, // 84: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	35, // 85: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	75, // [75:86] is the sub-list for method output_type
-	64, // [64:75] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	53, // 55: netsy.peer.v1.ForwardRequest.client:type_name -> netsy.peer.v1.CallerRequest
+	52, // 56: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	29, // 57: netsy.peer.v1.ReadIndexRequest.asker:type_name -> netsy.peer.v1.NodeRef
+	57, // 58: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	58, // 59: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	56, // 60: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	55, // 61: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 62: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	10, // 63: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
+	9,  // 64: netsy.peer.v1.Vitals.MachinesEntry.value:type_name -> netsy.peer.v1.Machine
+	25, // 65: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	27, // 66: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	30, // 67: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	32, // 68: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	36, // 69: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	38, // 70: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	19, // 71: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	15, // 72: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	41, // 73: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	52, // 74: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	34, // 75: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	24, // 76: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	28, // 77: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	31, // 78: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 79: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	37, // 80: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	39, // 81: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	20, // 82: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	16, // 83: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	45, // 84: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	55, // 85: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	35, // 86: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	76, // [76:87] is the sub-list for method output_type
+	65, // [65:76] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
