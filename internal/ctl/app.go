@@ -6,6 +6,7 @@
 package ctl
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -63,10 +64,11 @@ func prepare(commands []*cli.Command) {
 	}
 }
 
-// refusingKeys wraps action so that it fails if a private key was passed in place of a file name.
+// refusingKeys wraps action so that it fails if a private key was passed in place of a file name, or if the
+// name is empty.
 func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if err := flags.RefuseKeys(c); err != nil {
+		if err := cmp.Or(flags.RefuseKeys(c), flags.RefuseEmpty(c)); err != nil {
 			return command.WrongUse("%w", err)
 		}
 		return action(c)

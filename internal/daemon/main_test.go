@@ -37,7 +37,8 @@ func TestExitStatus(t *testing.T) {
 			t.Errorf("%v: %d, want %d", c.err, got, c.want)
 		}
 	}
-	for _, args := range [][]string{{"netsy-node", "--no-such-flag"}, {"netsy-node", "--with-elector=perhaps"}} {
+	for _, args := range [][]string{{"netsy-node", "--no-such-flag"}, {"netsy-node", "--with-elector=perhaps"},
+		{"netsy-node", "--validate", "--bucket", t.TempDir(), "--encryption-key="}} {
 		p := Program{Settings: config.NodeProgram}
 		if got := statusOf(p.run(t.Context(), args)); got != StatusConfig {
 			t.Errorf("%v: %d", args, got)

@@ -76,6 +76,7 @@ func (proc *process) endpoints(flags ...string) []config.Endpoint {
 func (proc *process) listener(e config.Endpoint) *identity.Listener {
 	proc.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
 	l := &identity.Listener{Plain: e.Plain, BothSchemes: proc.Listeners.AdvertisesBothSchemes(), Logger: proc.log, Metrics: proc.tls}
+	l.OwnAccount = e.Flag == config.ListenClientFlag && proc.Listeners.IsDefault
 	if e.TLS {
 		l.TLS = proc.listenerTLS
 	}

@@ -16,6 +16,9 @@ import (
 
 // addPorts adds the sockets, their TLS configuration and their access policies to a node's options.
 func (proc *process) addPorts(o *node.Options) error {
+	if err := proc.source.UseRevocationList(proc.Listeners.CRLFile); err != nil {
+		return err
+	}
 	policy := etcdapi.Policy(etcdapi.Profile(proc.cluster().EtcdAPI))
 	clientOpts, err := proc.serverOptions(identity.ClientPort, policy)
 	if err != nil {

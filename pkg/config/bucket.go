@@ -72,7 +72,7 @@ func forBucket(bucketURL, file string, named map[string]int) (*Cluster, error) {
 	if file == "" {
 		return c, nil
 	}
-	if slices.Contains(unitFiles, file) && c.takeEditsOfSample(file) {
+	if file == packagedFile && c.takeEditsOfSample(file) {
 		return c, nil
 	}
 	if c, err = load(file, c, named); err != nil {

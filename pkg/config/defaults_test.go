@@ -25,3 +25,21 @@ func TestOnlyGuessedAddressesFollowTheMachine(t *testing.T) {
 		t.Errorf("got %q, %v, want the machine's own %q", advertised(), err, first)
 	}
 }
+
+func TestDefaultListener(t *testing.T) {
+	bucket := env{"bucket": t.TempDir()}
+	for name, c := range map[string]struct {
+		given     env
+		urls      string
+		isDefault bool
+	}{
+		"only a bucket": {bucket, defaultListener, true},
+		"named":         {bucket.with(ListenClientFlag, defaultListener), defaultListener, false},
+		"with a CA":     {bucket.with("tls-ca", "ca.crt"), "", false},
+	} {
+		p, _ := Resolve(NodeProgram, c.given.get) // the CA's files are missing, which doesn't matter here
+		if l := p.Listeners; l.ClientURLs != c.urls || l.IsDefault != c.isDefault {
+			t.Errorf("%s: got %+v, want %q, default: %t", name, l, c.urls, c.isDefault)
+		}
+	}
+}

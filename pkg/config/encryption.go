@@ -38,9 +38,13 @@ func masterKey(s string) error {
 	return nil
 }
 
-// sharedMasterKey is like masterKey, but also rejects a relative path, which could resolve differently in each process.
+// sharedMasterKey is like masterKey, but also rejects a relative path, which could resolve differently in each process,
+// and an empty one, which a template's unset variable leaves behind.
 func sharedMasterKey(s string) error {
-	if err := masterKey(s); err != nil || s == "" || schemeForm.MatchString(s) || filepath.IsAbs(s) {
+	if s == "" {
+		return errors.New(`is empty, so nothing would be encrypted: name the key, or delete the section "encryption"`)
+	}
+	if err := masterKey(s); err != nil || schemeForm.MatchString(s) || filepath.IsAbs(s) {
 		return err
 	}
 	return errors.New("must be an absolute path")

@@ -16,6 +16,7 @@ func TestEncryptionInTheFile(t *testing.T) {
 		`"encryption": {"key": "` + bareKey + `"}`:      "holds a key",
 		`"encryption": "` + bareKey + `"`:               `write {"key"`,
 		`"encryption": true`:                            `write {"key"`,
+		`"encryption": {"key": ""}`:                     "is empty",
 		`"encryption": {}`:                              "names no key",
 		`"encryption": {"key_file": "/etc/key"}`:        "is not a setting",
 		`"encrytion": {"key": "/etc/key"}`:              "did you mean",

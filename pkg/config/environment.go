@@ -20,6 +20,7 @@ var otherVariables = map[string]Program{
 	"NETSY_BACKUP_REPORT":         CompactorProgram,
 	"NETSY_FOLLOW_ETCD":           CompactorProgram,
 	"NETSY_FOLLOW_INTERVAL":       CompactorProgram,
+	defaultsDirVariable:           allPrograms,
 	"NETSY_CONTEXT":               0,
 	"NETSY_CONTEXTS":              0,
 }
@@ -74,6 +75,15 @@ func (r *resolver) checkVariables(environ []string) {
 			r.warn(name, "is not a setting, and has no effect")
 		}
 	}
+}
+
+func valueIn(environ []string, name string) string {
+	for _, entry := range environ {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
+			return value
+		}
+	}
+	return ""
 }
 
 func ofService(name, value string) bool {

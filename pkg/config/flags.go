@@ -11,7 +11,7 @@ import (
 var helpDefaults = map[string]string{
 	"node-id":                  "the host name with --bucket",
 	"data-dir":                 "/var/lib/netsy; --bucket may fall back on ~/.local/state/netsy",
-	ListenClientFlag:           defaultListener + " with --bucket",
+	ListenClientFlag:           defaultListener + " for root and this account, with --bucket and no CA",
 	"advertise-client":         "the IP address with --bucket, else the host name",
 	"advertise-peer":           "the IP address with --bucket, else the host name",
 	"advertise-election":       "the IP address with --bucket, else the host name",

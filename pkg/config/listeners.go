@@ -23,6 +23,9 @@ type Listeners struct {
 	CipherSuites, MinVersion, MaxVersion                     string
 
 	Gateway, CORS, HostWhitelist string
+
+	// IsDefault is true if the operator hasn't named ClientURLs, and so hasn't invited the machine's other accounts.
+	IsDefault bool
 }
 
 var listenerSettings = []setting{
@@ -45,7 +48,7 @@ var listenerSettings = []setting{
 	listenerSwitch("client-cert-auth", "false", func(l *Listeners) *string { return &l.ClientCertAuth },
 		"While etcd's Auth is on, the common name of a client's certificate is its user name. Needs NETSY_TRUSTED_CA_FILE."),
 	listenerSetting("client-crl-file", "", "no file", func(l *Listeners) *string { return &l.CRLFile },
-		"A revocation list (CRL) for client certificates, in PEM or DER."),
+		"A revocation list (CRL), in PEM or DER. With NETSY_TLS_CA it applies to all of the node's ports."),
 	listenerSetting("client-cert-allowed-hostname", "", "any name", func(l *Listeners) *string { return &l.AllowedHostnames },
 		"Host names, separated by commas. A client's certificate must be valid for one of them."),
 	listenerSetting("cipher-suites", "", "those of Go", func(l *Listeners) *string { return &l.CipherSuites },
@@ -57,7 +60,7 @@ var listenerSettings = []setting{
 	listenerSwitch("enable-grpc-gateway", "true", func(l *Listeners) *string { return &l.Gateway },
 		"Whether client listeners serve the JSON gateway."),
 	listenerSetting("cors", "", "no origin", func(l *Listeners) *string { return &l.CORS },
-		"The origins whose web pages may call client listeners, separated by commas, or * for all."),
+		"The origins whose web pages may call client listeners and the client port, separated by commas, or * for all."),
 	listenerSetting("host-whitelist", "*", "", func(l *Listeners) *string { return &l.HostWhitelist },
 		"The host names that HTTP requests without TLS may ask for, separated by commas, or * for all."),
 }
@@ -365,7 +368,8 @@ func (r *resolver) checkListenerTLS() {
 	isSet := func(flag string) bool { v := *settingOf(flag).at(r.process); return v != "" && v != "false" }
 	before := len(r.problems)
 	for _, flag := range []string{"cert-file", "key-file", "auto-tls", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
-		if isSet(flag) && !secure {
+		protectsOtherPorts := flag == "client-crl-file" && !r.process.TrustsBucket()
+		if isSet(flag) && !secure && !protectsOtherPorts {
 			r.add(flag, "would protect nothing, because no listener has TLS: name one with https:// in --%s, or leave this out", ListenClientFlag)
 		}
 	}

@@ -59,7 +59,7 @@ type Process struct {
 	// FileSettings holds the SharedFields that ConfigFile sets, as Cluster.Get returns them. It is nil
 	// without a file.
 	FileSettings map[string]string
-	// UneditedFile is true if ConfigFile is empty because it named the package's unchanged example.
+	// UneditedFile is true if ConfigFile is empty because the default file is the package's unchanged example.
 	UneditedFile bool
 	// Overrides lists the SharedFields that something other than the file has set in Cluster. Only
 	// those that have their default value need be listed.
@@ -123,6 +123,10 @@ func Resolve(program Program, get func(flag string) string) (*Process, error) {
 func resolve(program Program, get func(flag string) string, environ []string) (*Process, error) {
 	r := &resolver{program: program, process: &Process{}, bad: map[string]bool{}, given: map[string]bool{}, hostname: os.Hostname}
 	r.take(get)
+	if dir := valueIn(environ, defaultsDirVariable); dir != "" {
+		r.takeDefaultFiles(dir)
+	}
+	r.checkRequired()
 	if r.process.Bucket != "" {
 		r.takeBucketDefaults()
 	}
@@ -162,7 +166,7 @@ func (r *resolver) warn(path, format string, args ...any) {
 func (r *resolver) uses(s *setting) bool { return s.programs&r.program != 0 }
 
 // take copies the values into the Process and applies defaults. An empty value counts as unset, because manifests and
-// unit files often define empty variables.
+// unit files often define empty variables. The programs have refused an empty protection by now (flags.RefuseEmpty).
 func (r *resolver) take(get func(string) string) {
 	for i := range settings {
 		s := &settings[i]
@@ -177,11 +181,16 @@ func (r *resolver) take(get func(string) string) {
 		if v == "" {
 			v = s.def
 		}
-		// The bucket is the first setting in the table, so it has already been read.
-		if v == "" && s.required&r.program != 0 && r.process.Bucket == "" {
+		*s.at(r.process) = v
+	}
+}
+
+// checkRequired reports the missing settings that only a bucket makes optional.
+func (r *resolver) checkRequired() {
+	for i := range settings {
+		if s := &settings[i]; s.required&r.program != 0 && *s.at(r.process) == "" && r.process.Bucket == "" {
 			r.add(s.flag, "is required: %s", s.advice)
 		}
-		*s.at(r.process) = v
 	}
 }
 
@@ -192,8 +201,13 @@ func (r *resolver) cluster() {
 	p, named := r.process, map[string]int{}
 	var c *Cluster
 	var err error
-	if p.Bucket == "" && slices.Contains(unitFiles, p.ConfigFile) && isSample(p.ConfigFile) {
+	switch {
+	case p.ConfigFile != packagedFile || !isSample(p.ConfigFile):
+	case p.Bucket == "":
 		r.add("bucket", "is not set, and %s is still the package's example: set it in /etc/netsy/netsy.env", p.ConfigFile)
+	default: // the operator's own file, which may name the master key, hasn't replaced it yet
+		r.add("config", "%s is still the package's example: put your cluster file there, or leave the setting out", p.ConfigFile)
+		r.problems[len(r.problems)-1].Delivered = true
 	}
 	if p.Bucket != "" {
 		c, err = forBucket(p.Bucket, p.ConfigFile, named)
@@ -266,6 +280,9 @@ func (r *resolver) checkIdentity() {
 		o.Host = p.ClientHost()
 	}
 	src, err := identity.Open(o)
+	if _, checkedWithListeners := p.Listeners.TLS(); err == nil && !checkedWithListeners {
+		err = src.UseRevocationList(p.Listeners.CRLFile)
+	}
 	var file *identity.FileError
 	if errors.As(err, &file) {
 		r.problems = append(r.problems, Problem{Path: labelOf(file.Variable), Message: file.Message(), Delivered: true})

@@ -41,7 +41,7 @@ func TestSample(t *testing.T) {
 	if *c != *d {
 		t.Errorf("sample %+v differs from the defaults %+v", *c, *d)
 	}
-	v, err := hujson.Parse([]byte(strings.Replace(Sample(), `// "etcd_api"`, `"etcd_api"`, 1)))
+	v, err := hujson.Parse([]byte(strings.NewReplacer(`// "etcd_api"`, `"etcd_api"`, `// "encryption"`, `"encryption"`).Replace(Sample())))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestFieldTable(t *testing.T) {
 		if s := sectionOf(f.path); s != "" && sections[s] == "" {
 			t.Errorf("section %q is not explained", s)
 		}
-		if f.required {
+		if f.required || f.path == "encryption.key" { // an empty key is refused
 			continue
 		}
 		c := Defaults()

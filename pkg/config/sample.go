@@ -42,6 +42,11 @@ func writeSection(b *strings.Builder, section, indent string) {
 			continue
 		}
 		writeComment(b, sections[path], indent)
+		if path == "encryption" { // its key has no default, and must not be empty
+			writeComment(b, findField("encryption.key").doc, indent)
+			fmt.Fprintf(b, "%s// %q: {\"key\": \"/etc/netsy/master.key\"}%s\n", indent, name, comma)
+			continue
+		}
 		fmt.Fprintf(b, "%s%q: {\n", indent, name)
 		writeSection(b, path, indent+"  ")
 		fmt.Fprintf(b, "%s}%s\n", indent, comma)

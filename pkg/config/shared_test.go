@@ -71,11 +71,4 @@ func TestSampleWithABucket(t *testing.T) {
 	if c, err := ForBucket("s3://my-netsy-bucket", file); err != nil || c.EtcdAPI != APIEtcd {
 		t.Errorf("got %+v (%v), want the API of a cluster without a file", c, err)
 	}
-
-	defer func(files []string) { unitFiles = files }(unitFiles)
-	unitFiles = []string{file}
-	p, err := resolveWithBucket(CompactorProgram, map[string]string{"config": file})
-	if err != nil || !p.UneditedFile || p.FileSettings != nil {
-		t.Errorf("as the package's file: got %+v (%v), want an unedited file without settings", p, err)
-	}
 }

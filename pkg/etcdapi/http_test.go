@@ -209,3 +209,17 @@ func TestHTTPBeforeLogin(t *testing.T) {
 		t.Errorf("a read: %d, %v", code, got)
 	}
 }
+
+// A browser may hold a client's certificate, so the client port refuses web pages as the listeners do.
+func TestWebPagesAtTheClientPort(t *testing.T) {
+	c := start(t, etcdapi.ProfileEtcd)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+c.clientAddr()+"/v3/kv/put", strings.NewReader(`{"key":"YQ=="}`))
+	must(t, err)
+	req.Header.Set("Origin", "https://page.example")
+	resp, err := c.httpClient(t, "client").Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusForbidden {
+		t.Errorf("got %s, want 403", resp.Status)
+	}
+}

@@ -31,7 +31,7 @@ func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) ht
 		mux.Handle("POST /v3/", gateway)
 		mux.Handle("POST /v3beta/", gateway)
 	}
-	return o.guard(mux)
+	return o.Guard(mux)
 }
 
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
@@ -54,9 +54,9 @@ func (s *Server) withoutCommonNames(next http.Handler) http.Handler {
 	})
 }
 
-// guard refuses requests from web pages unless the options allow them. Otherwise any page in a browser on the node's
+// Guard refuses requests from web pages unless the options allow them. Otherwise any page in a browser on the node's
 // machine could write to a loopback listener, because browsers send a simple POST without a preflight request.
-func (o ListenerOptions) guard(next http.Handler) http.Handler {
+func (o ListenerOptions) Guard(next http.Handler) http.Handler {
 	anyHost, anyOrigin := len(o.Hosts) == 0 || slices.Contains(o.Hosts, "*"), slices.Contains(o.Origins, "*")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, origin := hostOf(r), r.Header.Get("Origin")

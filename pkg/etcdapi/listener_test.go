@@ -80,7 +80,7 @@ func TestWebPagesAreKeptOut(t *testing.T) {
 		if c.origin != "" {
 			r.Header.Set("Origin", c.origin)
 		}
-		c.options.guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })).ServeHTTP(w, r)
+		c.options.Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })).ServeHTTP(w, r)
 		if allowed := w.Header().Get("Access-Control-Allow-Origin"); w.Code != c.code || allowed != c.allowed {
 			t.Errorf("%s: %d for %q, want %d for %q", name, w.Code, allowed, c.code, c.allowed)
 		}

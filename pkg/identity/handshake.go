@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,13 +29,14 @@ var sharedProtocols = []string{"h2", "http/1.1"}
 // performs the TLS handshake.
 type sharedCredentials struct {
 	credentials.TransportCredentials
-	tls       *tls.Config // nil if the port doesn't accept TLS
-	plain     bool        // the port accepts plain text
-	hangUp    bool        // close plain-text HTTP/2 connections instead of failing their requests
-	anonymous bool        // TLS clients need no certificate
-	source    *Source     // the Source that provides the TLS configuration; nil on a client listener
-	http      *HTTP
-	refused   *refusals
+	tls        *tls.Config // nil if the port doesn't accept TLS
+	plain      bool        // the port accepts plain text
+	hangUp     bool        // close plain-text HTTP/2 connections instead of failing their requests
+	ownAccount bool        // see Listener.OwnAccount
+	anonymous  bool        // TLS clients need no certificate
+	source     *Source     // the Source that provides the TLS configuration; nil on a client listener
+	http       *HTTP
+	refused    *refusals
 }
 
 func (c *sharedCredentials) Clone() credentials.TransportCredentials {
@@ -62,6 +64,8 @@ func (c *sharedCredentials) publicCause(err error) string {
 	wrongScheme := errors.As(err, new(schemeError))
 	switch text := err.Error(); {
 	case wrongScheme && c.hangUp: // the client also dials the URL with the right scheme
+	case errors.Is(err, errOtherAccount):
+		return errOtherAccount.Error()
 	case wrongScheme && c.tls == nil:
 		return "the client uses TLS on a port without it"
 	case wrongScheme:
@@ -103,6 +107,11 @@ func (c *sharedCredentials) handshake(raw net.Conn, observer connection.Observer
 		return nil, nil, c.turnAway(conn, speaks, "this port doesn't use TLS: use http:// and no certificates, "+
 			"or have the node listen with https://")
 	case speaks != speaksTLS && c.plain:
+		if err := c.checkAccount(conn); err != nil {
+			c.report(raw, err)
+			answerAll(conn, speaks == speaksHTTP2, denial{codes.PermissionDenied, http.StatusForbidden, err.Error()})
+			return nil, nil, err
+		}
 		return c.dispatch(conn, speaks == speaksHTTP2, nil)
 	case speaks == speaksHTTP1 || speaks == speaksHTTP2:
 		if c.anonymous {
@@ -229,20 +238,31 @@ func (c *sniffedConn) Read(p []byte) (int, error) {
 func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, advice string) error {
 	err := schemeError{errors.New(advice)}
 	c.refused.wrongScheme(conn, err)
-	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+advice) {
-		// A TLS client can't parse this response, but most clients then report that the server speaks plain HTTP.
-		_, _ = io.WriteString(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"+advice+"\n")
-	}
+	answerAll(conn, speaks == speaksHTTP2 && !c.hangUp, denial{codes.FailedPrecondition, http.StatusBadRequest, advice})
 	return err
+}
+
+// denial is the answer to all requests of a client that is turned away.
+type denial struct {
+	code   codes.Code // for gRPC; clients must not retry it
+	status int        // for HTTP
+	text   string
+}
+
+func answerAll(conn net.Conn, isHTTP2 bool, d denial) {
+	if !isHTTP2 || !answerHTTP2(conn, d) {
+		// A TLS client can't parse this response, but most clients then report that the server speaks plain HTTP.
+		_, _ = fmt.Fprintf(conn, "HTTP/1.0 %d %s\r\nContent-Type: text/plain\r\n\r\n%s\n", d.status, http.StatusText(d.status), d.text)
+	}
 }
 
 // turnAwayTime is how long a rejected client's requests are answered before its connection is closed.
 const turnAwayTime = 2 * time.Second
 
-// answerHTTP2 fails every request on a connection with the given message, using a non-retryable code for gRPC and
-// status 400 otherwise. It returns false if the client turns out not to speak HTTP/2. Write errors are ignored, because
-// the next read fails too.
-func answerHTTP2(conn net.Conn, text string) (spoken bool) {
+// answerHTTP2 fails every request on a connection. It returns false if the client turns out not to speak HTTP/2. Write
+// errors are ignored, because the next read fails too.
+func answerHTTP2(conn net.Conn, d denial) (spoken bool) {
+	text := "netsy: " + d.text
 	_ = conn.SetReadDeadline(time.Now().Add(turnAwayTime))
 	if _, err := io.CopyN(io.Discard, conn, int64(len(http2.ClientPreface))); err != nil {
 		return false
@@ -266,9 +286,9 @@ func answerHTTP2(conn net.Conn, text string) (spoken bool) {
 		case *http2.MetaHeadersFrame:
 			if isGRPC(f) {
 				writeHeaders(fr, f.StreamID, true, ":status", "200", "content-type", "application/grpc",
-					"grpc-status", strconv.Itoa(int(codes.FailedPrecondition)), "grpc-message", text)
+					"grpc-status", strconv.Itoa(int(d.code)), "grpc-message", text)
 			} else {
-				writeHeaders(fr, f.StreamID, false, ":status", "400", "content-type", "text/plain")
+				writeHeaders(fr, f.StreamID, false, ":status", strconv.Itoa(d.status), "content-type", "text/plain")
 				_ = fr.WriteData(f.StreamID, true, []byte(text+"\n"))
 			}
 		}

@@ -31,6 +31,10 @@ type Listener struct {
 	Plain bool
 	TLS   *ListenerTLS // nil disables TLS
 
+	// OwnAccount restricts a plain-text listener on the loopback address to root and the process's own account. Only Linux
+	// tells who owns a client's socket, so it has no effect elsewhere.
+	OwnAccount bool
+
 	// BothSchemes indicates that the node advertises both http and https URLs. A plain-text gRPC client then dials all
 	// of them, so a TLS-only listener must drop its connection, or the client would send some of its calls there.
 	BothSchemes bool
@@ -48,7 +52,8 @@ type Listener struct {
 func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 	refused := newRefusals(l.Logger, l.Metrics)
 	h := &HTTP{decider: l, refused: refused, conns: make(chan net.Conn), drain: httpDrain, stopped: make(chan struct{})}
-	creds := &sharedCredentials{TransportCredentials: insecure.NewCredentials(), plain: l.Plain, hangUp: l.BothSchemes, http: h, refused: refused}
+	creds := &sharedCredentials{TransportCredentials: insecure.NewCredentials(), plain: l.Plain, hangUp: l.BothSchemes, ownAccount: l.OwnAccount,
+		http: h, refused: refused}
 	if l.TLS != nil {
 		creds.tls = &tls.Config{
 			SessionTicketsDisabled: true,

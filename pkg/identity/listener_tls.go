@@ -59,7 +59,7 @@ type ListenerTLS struct {
 	o       ListenerTLSOptions
 	pair    reloadable[tls.Certificate]
 	cas     reloadable[*x509.CertPool]
-	revoked reloadable[map[string]bool] // the serial numbers of revoked certificates
+	revoked reloadable[revocations]
 
 	pairEnds, casEnd atomic.Int64 // expiry of the certificate and of the CAs, in Unix seconds
 }
@@ -131,16 +131,12 @@ func (t *ListenerTLS) config() *tls.Config {
 }
 
 // checkClient applies the revocation list and the allowed host names to the verified chains of a client's certificate.
-func checkClient(chains [][]*x509.Certificate, revoked map[string]bool, allowedHosts []string) error {
+func checkClient(chains [][]*x509.Certificate, revoked revocations, allowedHosts []string) error {
 	if len(chains) == 0 {
 		return errNotVerified
 	}
-	for _, chain := range chains {
-		for _, c := range chain[:max(1, len(chain)-1)] { // skip the root, because a CRL can't revoke the CA that signed it
-			if revoked[c.SerialNumber.String()] {
-				return distrustf("the certificate of %q (serial %x) is revoked by --client-crl-file: issue a new one", c.Subject, c.SerialNumber)
-			}
-		}
+	if err := checkRevoked(chains, revoked.listsSerial); err != nil {
+		return err
 	}
 	leaf := chains[0][0]
 	validFor := func(host string) bool { return leaf.VerifyHostname(host) == nil }
@@ -187,33 +183,6 @@ func (t *ListenerTLS) parseClientCAs(files []file, content [][]byte) (*x509.Cert
 	last := slices.MaxFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	t.casEnd.Store(last.NotAfter.Unix())
 	return pool, nil
-}
-
-// parseRevoked returns the serial numbers from one DER revocation list, or from any number of PEM lists. Like etcd, it
-// checks neither signature nor age, because the operator configured the file and a list can only deny access.
-func parseRevoked(files []file, content [][]byte) (map[string]bool, error) {
-	list, err := blocks(content[0])
-	if err != nil {
-		return nil, files[0].fault(err)
-	}
-	var lists [][]byte
-	for _, block := range list {
-		lists = append(lists, block.Bytes)
-	}
-	if len(lists) == 0 {
-		lists = content
-	}
-	revoked := map[string]bool{}
-	for _, der := range lists {
-		crl, err := x509.ParseRevocationList(der)
-		if err != nil {
-			return nil, files[0].fault(fmt.Errorf("it is not a version 2 revocation list (PEM or DER): %w", err))
-		}
-		for _, entry := range crl.RevokedCertificateEntries {
-			revoked[entry.SerialNumber.String()] = true
-		}
-	}
-	return revoked, nil
 }
 
 // selfSignedValidity is the validity of a generated server certificate. It is longer than any process runs, and each

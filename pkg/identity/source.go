@@ -35,6 +35,8 @@ type Source struct {
 
 	directory Directory // used instead of the files by a self-signed Source; see SelfSigned
 
+	revoked reloadable[revocations]
+
 	mu     sync.Mutex
 	cur    *material
 	failed rawFiles // the last rejected contents, so that each error is reported once

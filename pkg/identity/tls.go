@@ -46,6 +46,10 @@ func (s *Source) serverTLS(port Port, protocols []string) *tls.Config {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, m.pool
 		if s.IsSelfSigned() {
 			s.requireListed(c)
+		} else {
+			c.VerifyConnection = func(state tls.ConnectionState) error {
+				return checkRevoked(state.VerifiedChains, s.revoked.current().lists)
+			}
 		}
 		return c, nil
 	}

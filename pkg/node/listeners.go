@@ -55,7 +55,7 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 		return clientServer{Listener: l, grpc: s}
 	}
 	port := server(Listener{Listener: n.o.Client, Server: n.o.ClientServer, ServeHTTP: n.o.ClientHTTP})
-	port.handler = n.api.HTTP(port.grpc)
+	port.handler = n.o.Listeners.HTTP.Guard(n.api.HTTP(port.grpc))
 	all := []clientServer{port}
 	for _, l := range n.listeners {
 		s := server(l)

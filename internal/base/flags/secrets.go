@@ -15,15 +15,9 @@ import (
 // certificate or a command's output.
 func RefuseKeys(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
-		name := f.Names()[0]
-		if !redact.HoldsKey(fmt.Sprint(c.Value(name))) {
-			continue
+		if redact.HoldsKey(fmt.Sprint(c.Value(f.Names()[0]))) {
+			return fmt.Errorf("%s: %s", label(f), redact.KeyGiven)
 		}
-		label := "--" + name
-		if d, ok := f.(cli.DocGenerationFlag); ok && len(d.GetEnvVars()) > 0 {
-			label = fmt.Sprintf("%s (%s)", d.GetEnvVars()[0], label)
-		}
-		return fmt.Errorf("%s: %s", label, redact.KeyGiven)
 	}
 	if redact.HoldsKey(strings.Join(c.Args().Slice(), " ")) {
 		return fmt.Errorf("an argument %s", redact.KeyGiven)

@@ -92,6 +92,7 @@ func (t *translator) parseFile(path string, content []byte) (values, error) {
 		source, content := path+": "+key, flat[key]
 		switch {
 		case content == "":
+			t.empty[name] = value{source: source}
 		case known:
 			if _, twice := given[name]; twice {
 				t.refuse(source, "is set twice: keep the one in its section")

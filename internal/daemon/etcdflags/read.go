@@ -34,7 +34,7 @@ type values map[string]value
 // read applies etcd's precedence. A configuration file replaces flags and variables altogether. Without one, a setting
 // may come from a flag or from a variable, but not from both.
 func (t *translator) read(args []string) error {
-	flags, err := readFlags(args)
+	flags, err := t.readFlags(args)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (t *translator) read(args []string) error {
 	return nil
 }
 
-func readFlags(args []string) (values, error) {
+func (t *translator) readFlags(args []string) (values, error) {
 	given, set := values{}, flag.NewFlagSet("etcd", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	var names []string
@@ -80,6 +80,7 @@ func readFlags(args []string) (values, error) {
 				return errors.New("must be true or false")
 			}
 			if given[s.name] = (value{flags.Clean(text), "--" + s.name}); given[s.name].text == "" {
+				t.empty[s.name] = given[s.name]
 				delete(given, s.name)
 			}
 			return nil
@@ -123,8 +124,10 @@ func (t *translator) readVariables() values {
 	for _, s := range settings() {
 		name := variable("ETCD", s.name)
 		known[name] = true
-		if t.env[name] != "" {
-			given[s.name] = value{t.env[name], name}
+		if text, present := t.env[name]; text != "" {
+			given[s.name] = value{text, name}
+		} else if present {
+			t.empty[s.name] = value{source: name}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.env)) {

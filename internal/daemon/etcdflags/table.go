@@ -51,7 +51,8 @@ var table = []row{
 	{names: "initial-cluster-state", note: "With existing, a new node refuses an empty bucket. With new, it joins or begins the " +
 		"bucket's cluster."},
 	{names: "cert-file key-file trusted-ca-file client-cert-auth? auto-tls? client-crl-file client-cert-allowed-hostname " +
-		"cipher-suites tls-min-version tls-max-version cors host-whitelist", security: true, apply: same, note: asInEtcd},
+		"cipher-suites tls-min-version tls-max-version host-whitelist", security: true, apply: same, note: asInEtcd},
+	{names: "cors", security: true, apply: same, note: "As in etcd, but by default no web page may call the node."},
 	{names: "peer-cert-file peer-key-file peer-trusted-ca-file peer-client-cert-file peer-client-key-file peer-client-cert-auth? " +
 		"peer-auto-tls? peer-skip-client-san-verification? experimental-peer-skip-client-san-verification?",
 		security: true, announce: true, note: peerTrust},

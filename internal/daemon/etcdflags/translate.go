@@ -57,6 +57,7 @@ type translator struct {
 	Config
 	env      map[string]string
 	given    values
+	empty    values            // etcd's settings that are present, but have no value
 	netsy    map[string]string // values for Netsy's settings, by flag
 	problems config.Problems
 	warnings config.Problems
@@ -79,7 +80,6 @@ func Translate(args, environ []string) (*Config, error) {
 	name := cmp.Or(t.given["name"].text, "default")
 	t.Membership.Name = name
 	t.byDefault("listen-client-urls", "http://localhost:2379")
-	t.byDefault("cors", "*")
 	t.storage(name)
 	t.byDefault("node-id", identity.NameFrom(name))
 	t.initialCluster(name)
@@ -91,6 +91,9 @@ func Translate(args, environ []string) (*Config, error) {
 	}
 	if err := t.resolve(); err != nil {
 		return nil, err
+	}
+	if t.refuseEmpty(); len(t.problems) > 0 {
+		return nil, t.problems
 	}
 	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
 	c := t.Process.Cluster
@@ -105,7 +108,7 @@ func Translate(args, environ []string) (*Config, error) {
 }
 
 func newTranslator(environ []string) *translator {
-	t := &translator{env: map[string]string{}, netsy: map[string]string{}}
+	t := &translator{env: map[string]string{}, netsy: map[string]string{}, empty: values{}}
 	for _, entry := range environ {
 		name, text, _ := strings.Cut(entry, "=")
 		t.env[name] = flags.Clean(text)

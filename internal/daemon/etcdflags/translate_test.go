@@ -55,6 +55,10 @@ func TestDefaults(t *testing.T) {
 	if want := "default http://localhost:2379 localhost:2380 localhost:2380 [http://localhost:2380]etcd"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+	if p.Listeners.CORS != "" {
+		t.Errorf("web pages of %q may call the node, want none", p.Listeners.CORS)
+	}
+	accepted(t, "ETCD_TRUSTED_CA_FILE= --cert-file=") // without TLS they turn nothing off
 	if p.BindClient+p.BindElection+p.BindHealth != "" || !p.WithElector || !p.WithCompactor {
 		t.Errorf("ports that etcd doesn't have, or a role is missing: %+v", p)
 	}
@@ -118,6 +122,8 @@ func TestRefusals(t *testing.T) {
 	write(t, "name.yaml", "name: a")
 	write(t, "typo.yaml", "client-transport-security: {client-certs-auth: true}")
 	write(t, "list.yaml", "- a")
+	write(t, "blank.yaml", "{listen-client-urls: 'https://localhost:1', client-transport-security: {auto-tls: true, trusted-ca-file: }}")
+	const tls = "--listen-client-urls=https://localhost:1 --auto-tls "
 	for line, want := range map[string]string{
 		"--nmae=a":                                    `did you mean "--name"`,
 		"grpc-proxy start":                            "etcd's own program",
@@ -140,6 +146,10 @@ func TestRefusals(t *testing.T) {
 		"ETCD_CFG_CLIENT_CERT_AUTH=true":              "write ETCD_CLIENT_CERT_AUTH",
 		"--config-file=name.yaml --client-cert-auth":  "is about security",
 		"--config-file=typo.yaml":                     "client-certs-auth: is not a setting",
+		"NETSY_ENCRYPTION_KEY=":                       "NETSY_ENCRYPTION_KEY: is empty",
+		tls + "--trusted-ca-file=":                    "--trusted-ca-file: is empty",
+		tls + "ETCD_CLIENT_CERT_AUTH=":                "ETCD_CLIENT_CERT_AUTH: is empty",
+		"--config-file=blank.yaml":                    "client-transport-security.trusted-ca-file: is empty",
 		"--config-file=list.yaml":                     "must be YAML",
 	} {
 		_, err := translate(t, line)

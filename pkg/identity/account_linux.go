@@ -1,0 +1,91 @@
+package identity
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+
+	"golang.org/x/sys/unix"
+)
+
+// These types are the kernel's, from linux/inet_diag.h. See sock_diag(7).
+type (
+	diagSocketID struct {
+		SourcePort, DestinationPort [2]byte // big-endian
+		Source, Destination         [16]byte
+		Interface                   uint32
+		Cookie                      [2]uint32
+	}
+	diagRequest struct {
+		Header                          unix.NlMsghdr
+		Family, Protocol, Extensions, _ uint8
+		States                          uint32
+		ID                              diagSocketID
+	}
+	diagAnswer struct {
+		Header                                     unix.NlMsghdr
+		Family, State, Timer, Retransmits          uint8
+		ID                                         diagSocketID
+		Expires, ReadQueue, WriteQueue, UID, Inode uint32
+	}
+)
+
+var errNoClientSocket = errors.New("no process on this machine has its socket open")
+
+// clientAccount asks the kernel who owns the other end of a TCP connection over IPv4.
+func clientAccount(conn net.Conn) (uid int, err error) {
+	client, err1 := netip.ParseAddrPort(conn.RemoteAddr().String())
+	server, err2 := netip.ParseAddrPort(conn.LocalAddr().String())
+	if err := errors.Join(err1, err2); err != nil {
+		return 0, err
+	}
+	req := diagRequest{Family: unix.AF_INET, Protocol: unix.IPPROTO_TCP, States: ^uint32(0)}
+	req.Header = unix.NlMsghdr{Len: uint32(binary.Size(req)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
+	req.ID.Cookie = [2]uint32{^uint32(0), ^uint32(0)} // any
+	binary.BigEndian.PutUint16(req.ID.SourcePort[:], client.Port())
+	binary.BigEndian.PutUint16(req.ID.DestinationPort[:], server.Port())
+	copy(req.ID.Source[:], client.Addr().AsSlice())
+	copy(req.ID.Destination[:], server.Addr().AsSlice())
+	answer, err := askKernel(req)
+	if err != nil {
+		return 0, fmt.Errorf("sock_diag: %w", err)
+	}
+	// A client that has closed its socket leaves a remnant without an inode, which the kernel reports as root's. And if
+	// there is no such connection, the kernel answers with a socket that listens on the client's port.
+	if answer.Inode == 0 || answer.ID.DestinationPort != req.ID.DestinationPort {
+		return 0, errNoClientSocket
+	}
+	return int(answer.UID), nil
+}
+
+func askKernel(req diagRequest) (answer diagAnswer, err error) {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
+	if err != nil {
+		return answer, err
+	}
+	defer unix.Close(fd)
+	message, err := binary.Append(nil, binary.NativeEndian, req)
+	if err != nil {
+		return answer, err
+	}
+	// Once it is connected, the socket takes no message from another process.
+	if err := unix.Connect(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
+		return answer, err
+	}
+	if _, err := unix.Write(fd, message); err != nil {
+		return answer, err
+	}
+	buf := make([]byte, binary.Size(answer))                                // the attributes that follow are cut off
+	if _, _, err := unix.Recvfrom(fd, buf, unix.MSG_DONTWAIT); err != nil { // the kernel has answered during the write
+		return answer, err
+	}
+	if _, err := binary.Decode(buf, binary.NativeEndian, &answer); err != nil {
+		return answer, err
+	}
+	if answer.Header.Type == unix.NLMSG_ERROR {
+		return answer, unix.Errno(-int32(binary.NativeEndian.Uint32(buf[unix.SizeofNlMsghdr:])))
+	}
+	return answer, nil
+}

@@ -1,0 +1,55 @@
+package identity
+
+import (
+	"io"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+)
+
+func TestClientAccount(t *testing.T) {
+	testutil.RealTime(t)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer l.Close()
+	client, err := net.Dial("tcp", l.Addr().String())
+	testutil.Must(t, err)
+	server, err := l.Accept()
+	testutil.Must(t, err)
+	defer server.Close()
+	if uid, err := clientAccount(server); err != nil || uid != os.Geteuid() {
+		t.Errorf("an open socket: got %d, %v, want this process's account", uid, err)
+	}
+	testutil.Must(t, client.Close())
+	if uid, err := clientAccount(server); err == nil {
+		t.Errorf("a socket that its client has closed passes for that of uid %d", uid)
+	}
+}
+
+func TestListenerForTheOwnAccount(t *testing.T) {
+	s := listenWith(t, Listener{Plain: true, OwnAccount: true}, nil)
+	s.expect(t, nil, "guest:")
+
+	var notRoot error
+	other := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { notRoot = syscall.Fchown(int(fd), 12345, 12345) })
+	}}
+	conn, err := other.Dial("tcp", s.addr)
+	testutil.Must(t, err)
+	defer conn.Close()
+	if notRoot != nil {
+		t.Skipf("only root can give a socket to another account: %v", notRoot)
+	}
+	_, err = io.WriteString(conn, "GET / HTTP/1.0\r\n\r\n")
+	testutil.Must(t, err)
+	answer, _ := io.ReadAll(conn)
+	for _, want := range []string{"403 Forbidden", "not uid 12345", "--listen-client-urls http://" + s.addr} {
+		if !strings.Contains(string(answer), want) {
+			t.Errorf("another account got %q, want %q", answer, want)
+		}
+	}
+}
