@@ -142,7 +142,7 @@ func TestShownSettingsAreValid(t *testing.T) {
 			if strings.HasPrefix(s.name, "NETSY_TLS_") && filepath.IsAbs(s.value) {
 				s.value = root + s.value
 			}
-			if strings.HasPrefix(s.name, "NETSY_") {
+			if strings.HasPrefix(s.name, "NETSY_") && s.value != "" { // an empty protection is refused
 				env = append(env, s.name+"="+s.value)
 			}
 		}

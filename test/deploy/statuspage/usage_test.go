@@ -21,8 +21,7 @@ import (
 
 var picture = flag.String("picture", "", "draw the picture of docs/monitoring.md into this PNG")
 
-// longKind is as long as kinds get in practice.
-const longKind = "validatingwebhookconfigurationtemplates.admission.platform.example.com"
+const customKind = "payrolls.private.example.com"
 
 // newCopiedCluster has a compactor that copies to a directory. That is healthy only if the first bucket is one too.
 func newCopiedCluster(t *testing.T, nodes int) *cluster.Cluster {
@@ -49,14 +48,14 @@ func TestUsageAndRecovery(t *testing.T) {
 	c.Set("quota_mb", 4)
 	node := c.Node("node-1").Start()
 	node.AwaitReady()
-	resource, group, _ := strings.Cut(longKind, ".")
+	resource, group, _ := strings.Cut(customKind, ".")
 	put(t, node, map[string]int{
-		"/registry/secrets/private-namespace/private-name":                     700_000,
-		"/registry/apiextensions.k8s.io/customresourcedefinitions/" + longKind: 6,
-		"/registry/" + group + "/" + resource + "/private-name":                300_000,
-		"/private-tenant/config":                                               140_000,
-		"/registry/private.<b>/things/x":                                       60,
-		"private-flat":                                                         6,
+		"/registry/secrets/private-namespace/private-name":                       700_000,
+		"/registry/apiextensions.k8s.io/customresourcedefinitions/" + customKind: 6,
+		"/registry/" + group + "/" + resource + "/private-name":                  300_000,
+		"/private-tenant/config":                                                 140_000,
+		"/registry/private.<b>/things/x":                                         60,
+		"private-flat":                                                           6,
 	})
 	c.Ctl("pin", "add", "private-pin")
 	c.StartAll() // the compactor's first pass copies all of it
@@ -91,7 +90,7 @@ func TestUsageAndRecovery(t *testing.T) {
 			}
 		}
 	}
-	look("usage", "Healthy", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
+	look("usage", "Healthy", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", "custom resources", "prefix A", "137 KiB",
 		"Restore window\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
 
 	client := node.Etcd()

@@ -45,9 +45,12 @@ func TestSwitchOnAndRotate(t *testing.T) {
 	if len(w.failed) > 0 {
 		t.Errorf("writes failed while encryption was switched on: %v", w.failed)
 	}
-	if r := c.TryCtl("cluster", "step-down", "--encryption-key", ""); r.Status == 0 || !strings.Contains(r.Stderr, first.Masters[0].ID) {
+	key := c.CtlEnv["NETSY_ENCRYPTION_KEY"]
+	delete(c.CtlEnv, "NETSY_ENCRYPTION_KEY")
+	if r := c.TryCtl("cluster", "step-down"); r.Status == 0 || !strings.Contains(r.Stderr, first.Masters[0].ID) {
 		t.Errorf("an admin who may write the bucket, and has no key: %+v", r)
 	}
+	c.CtlEnv["NETSY_ENCRYPTION_KEY"] = key
 	recovery := c.Path("recovery.key")
 	c.Ctl("keys", "add", "--recovery", recovery)
 

@@ -90,6 +90,8 @@ func (u *use) makeTenant() {
 		do(a.UserGrantRole(u.ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name}))
 	}
 	do(a.RoleGrantPermission(u.ctx, &pb.AuthRoleGrantPermissionRequest{Name: "tenant", Perm: own}))
+	do(a.UserAdd(u.ctx, &pb.AuthUserAddRequest{Name: "client", Options: &authpb.UserAddOptions{NoPassword: true}})) // the workload's certificate
+	do(a.UserGrantRole(u.ctx, &pb.AuthUserGrantRoleRequest{User: "client", Role: "root"}))
 	do(a.AuthEnable(u.ctx, &pb.AuthEnableRequest{}))
 }
 
