@@ -224,7 +224,7 @@ func TestImportIntoAnEncryptedBucket(t *testing.T) {
 
 func TestClusterBeginsWithAnEncryptedFile(t *testing.T) {
 	l := newEncryptedLab(t)
-	l.Run("restore", "--to-time", "now", "--encryption-key", l.key, "--into-file", l.path("file"))
+	l.Run("restore", "--to-time", "now", "--encryption-key", l.key, "--keep-revisions", "--into-file", l.path("file"))
 	dir := t.TempDir()
 	objects := filepath.Join(dir, "objects")
 	err := errors.Join(os.Mkdir(objects, 0o700), os.Rename(l.path("file"), filepath.Join(objects, "bootstrap.netsy")),
@@ -243,8 +243,8 @@ func TestVerifyFindsForgeries(t *testing.T) {
 	if err := l.Cluster.Close(); err != nil {
 		t.Fatal(err)
 	}
-	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-plain", "--into-file", l.path("plain"))
-	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-file", l.path("foreign"))
+	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--keep-revisions", "--encryption-key", l.key, "--into-plain", "--into-file", l.path("plain"))
+	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--keep-revisions", "--encryption-key", l.key, "--into-file", l.path("foreign"))
 	chunks, snapshot := files(l.path("objects"), "chunks"), files(l.path("objects"), "snapshots")[0]
 	victim := chunks[len(chunks)-2]
 	for name, tc := range map[string]struct{ file, replacement, kind string }{

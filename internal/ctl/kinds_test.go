@@ -131,7 +131,7 @@ func TestEveryCommandKnowsEveryKindOfBucket(t *testing.T) {
 			bucket := filepath.Join(filepath.Dir(config), "objects")
 			snapshot := ctltest.EtcdFile(t, "a", "b")
 			t.Chdir(filepath.Dir(snapshot))
-			ctltest.MustRun(t, "import", "etcd", "--snapshot", snapshot, "--bucket", bucket)
+			ctltest.MustRun(t, "import", "etcd", "--keep-revisions", "--snapshot", snapshot, "--bucket", bucket)
 			ctltest.MustRun(t, "export", "keys", "--prefix", "a", "--out", "keys", "--bucket", bucket)
 			ctltest.MustRun(t, "encryption", "generate", "master.key")
 			testutil.Must(t, os.WriteFile("sample.jsonc", []byte("{}"), 0o600))

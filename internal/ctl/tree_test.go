@@ -21,8 +21,8 @@ func TestOlderSpellings(t *testing.T) {
 	t.Setenv("NETSY_BUCKET", k.Dir)
 	ctltest.MustRun(t, "pin", "add", "nine", "--at", "9")
 	choice := regexp.MustCompile(`\{(.*?)\|(.*?)\}`)
-	// The bump grows with the clock, so it differs if a new second begins between the two runs.
-	varying := regexp.MustCompile(`(?m)^(snapshot|bytes:) .*$|--bump-revision \d+`)
+	// A jump grows with the clock, so it differs between the two runs.
+	varying := regexp.MustCompile(`(?m)^(snapshot|bytes:) .*$|\d{11,}`)
 	for _, line := range []string{
 		"{|cluster} nodes", "{|cluster} members", "{|bucket} verify", "{|bucket} log {|--limit 0}", "{|bucket} snapshot list -o json",
 		"{keys|encryption} list", "pin list {--dir|--bucket} " + k.Dir,

@@ -15,23 +15,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-const noJumpWarning = "warning: revisions don't jump"
-
 func TestRestoreJumpFlags(t *testing.T) {
 	k := ctltest.NewBucket(t)
-	for flags, want := range map[string]struct {
-		above record.Revision
-		warns bool
-	}{
-		"":                               {0, true},
-		"--keep-revisions":               {0, false},
-		"--bump-revision":                {100_000, false},
-		"--above-revision 3000000000000": {3e12, false},
+	for flags, want := range map[string]struct{ above record.Revision }{
+		"":                               {1e9},
+		"--keep-revisions":               {0},
+		"--bump-revision":                {1e9},
+		"--above-revision 3000000000000": {3e12},
 	} {
 		args := append([]string{"restore", "--config", k.Config, "--to-revision", "9"}, strings.Fields(flags)...)
-		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != want.warns {
-			t.Errorf("%q: want the warning that revisions don't jump: %t, got\n%s", flags, want.warns, out)
-		}
 		var r backupcmd.RestoreResult
 		into := filepath.Join(t.TempDir(), "into")
 		err := ctltest.RunJSON(t, &r, append(args, "--into-bucket", into, "-o", "json")...)

@@ -11,7 +11,7 @@ import (
 
 func TestRestoreFromItsOwnFile(t *testing.T) {
 	file, home := filepath.Join(t.TempDir(), "out.netsy"), t.TempDir()
-	ctltest.MustRun(t, "restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9", "--out", file)
+	ctltest.MustRun(t, "restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9", "--keep-revisions", "--out", file)
 	var r backupcmd.RestoreResult
 	if err := ctltest.RunJSON(t, &r, "restore", "--bucket", file, "--into", home, "-o", "json"); err != nil || r.Revision != 9 {
 		t.Fatalf("restore from a file: got %+v (error: %v), want revision 9", r, err)

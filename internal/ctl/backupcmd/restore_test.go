@@ -45,7 +45,7 @@ func TestRestoreCommand(t *testing.T) {
 	k := ctltest.NewBucket(t)
 	var r backupcmd.RestoreResult
 	into := filepath.Join(t.TempDir(), "into")
-	testutil.Must(t, ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into, "-o", "json"))
+	testutil.Must(t, ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-revision", "14", "--keep-revisions", "--into-dir", into, "-o", "json"))
 	testutil.Equal(t, "the restored revision", r.Revision, 14)
 	testutil.Equal(t, "the snapshot's key", r.Key, objectlog.SnapshotKey(14))
 	if r.Next == nil || r.Next.Revision != 15 {

@@ -1,6 +1,7 @@
 package etcdcmd
 
 import (
+	"os/exec"
 	"reflect"
 	"strings"
 	"testing"
@@ -20,6 +21,22 @@ func FuzzInitialCluster(f *testing.F) {
 			t.Errorf("%q gives %v, and then %v, %v", flag, members, again, err)
 		}
 	})
+}
+
+// After a restore into a directory that is not etcd's, etcd would start empty.
+func TestPrintedRestoreNeedsEtcdsDirectory(t *testing.T) {
+	for _, c := range []struct{ flag, variable, want string }{
+		{"", "", ""},
+		{"", "/srv/my etcd", "/srv/my etcd"},
+		{"/var/lib/my etcd", "/srv/other", "/var/lib/my etcd"},
+	} {
+		line := restoreCommands(&ExportResult{File: "etcd.db"}, c.flag, nil)[0].Command
+		sh := exec.CommandContext(t.Context(), "sh", "-c", `etcdutl() { printf %s "$5"; }; `+line)
+		sh.Env = []string{"ETCD_DATA_DIR=" + c.variable}
+		if got, err := sh.Output(); string(got) != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%s, with ETCD_DATA_DIR=%q, restores into %q (error: %v), want %q", line, c.variable, got, err, c.want)
+		}
+	}
 }
 
 func TestRecordedProxyIsNoMember(t *testing.T) {

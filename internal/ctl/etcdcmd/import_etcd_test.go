@@ -23,10 +23,10 @@ func TestImportEtcd(t *testing.T) {
 	config, st := ctltest.EmptyBucket(t)
 	path := ctltest.EtcdFile(t, "a", "b")
 	const key = "snapshots/0000000000000000004.netsy"
-	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config, "--dry-run"); !strings.Contains(out, "dry run") || len(ctltest.ObjectKeys(t, st)) != 0 {
+	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config, "--keep-revisions", "--dry-run"); !strings.Contains(out, "dry run") || len(ctltest.ObjectKeys(t, st)) != 0 {
 		t.Errorf("a dry run left %v and said\n%s", ctltest.ObjectKeys(t, st), out)
 	}
-	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config); !strings.Contains(out, "the cluster starts at revision:     4") {
+	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config, "--keep-revisions"); !strings.Contains(out, "the cluster starts at revision:     4") {
 		t.Errorf("want the cluster to start at revision 4, got\n%s", out)
 	}
 	if got := ctltest.ObjectKeys(t, st); len(got) != 1 || got[0] != key {
@@ -36,14 +36,14 @@ func TestImportEtcd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config); !strings.Contains(out, "already imported:") {
+	if out := ctltest.MustRun(t, "import", "etcd", "--snapshot", path, "--config", config, "--keep-revisions"); !strings.Contains(out, "already imported:") {
 		t.Errorf("want the second import to say \"already imported\", got\n%s", out)
 	}
 	if after, err := st.Stat(t.Context(), key); err != nil || after != before {
 		t.Errorf("%v became %v, %v", before, after, err)
 	}
 	for _, other := range []string{ctltest.EtcdFile(t, "a", "x"), ctltest.EtcdFile(t, "a"), ctltest.EtcdFile(t, "a", "b", "c")} {
-		out, err := ctltest.Run(t, "import", "etcd", "--snapshot", other, "--config", config)
+		out, err := ctltest.Run(t, "import", "etcd", "--snapshot", other, "--config", config, "--keep-revisions")
 		if !errors.Is(err, newbucket.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("another file: %v\n%s", err, out)
 		}
@@ -104,7 +104,7 @@ func TestExportEtcd(t *testing.T) {
 	if _, err := ctltest.Run(t, "export", "etcd", "--out", out, "--config", config); err == nil {
 		t.Error("nothing was exported")
 	}
-	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a", "b", "c"), "--config", config)
+	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a", "b", "c"), "--config", config, "--keep-revisions")
 	var got etcdcmd.ExportResult
 	text := ctltest.MustRun(t, "export", "etcd", "--out", out, "--config", config, "-o", "json")
 	if err := json.Unmarshal([]byte(text[strings.Index(text, "{"):]), &got); err != nil {

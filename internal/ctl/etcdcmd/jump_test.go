@@ -20,23 +20,21 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-const noJumpWarning = "warning: revisions don't jump"
-
 func TestImportJumps(t *testing.T) {
 	kubernetes, other := ctltest.EtcdFile(t, "a", "/registry/pods/default/web"), ctltest.EtcdFile(t, "a", "b")
 	for _, c := range []struct {
-		file, flag   string
-		jumps, warns bool
+		file, flag string
+		jumps      bool
 	}{
-		{kubernetes, "", true, false},
-		{kubernetes, "--keep-revisions", false, false},
-		{other, "", false, true},
-		{other, "--bump-revision", true, false},
+		{kubernetes, "", true},
+		{kubernetes, "--keep-revisions", false},
+		{other, "", true},
+		{other, "--bump-revision", true},
 	} {
 		config, st := ctltest.EmptyBucket(t)
 		args := append([]string{"import", "etcd", "--config", config, "--snapshot", c.file}, strings.Fields(c.flag)...)
-		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
-			t.Errorf("the dry run's warning or jump is not as in %+v:\n%s", c, out)
+		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, "jump:  ") != c.jumps {
+			t.Errorf("the dry run's jump is not as in %+v:\n%s", c, out)
 		}
 		var first, again etcdcmd.ImportResult
 		err := errors.Join(ctltest.RunJSON(t, &first, append(args, "-o", "json")...), ctltest.RunJSON(t, &again, append(args, "-o", "json")...))
@@ -60,9 +58,10 @@ func TestImportJumps(t *testing.T) {
 // The bucket shows nothing of an etcd that was restored from it, so only the clock can order two restores.
 func TestEachExportJumpsAboveEarlierRestores(t *testing.T) {
 	config, _ := ctltest.EmptyBucket(t)
-	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a", "b", "c"), "--config", config)
+	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a", "b", "c"), "--config", config, "--keep-revisions")
+	imported := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		time.Sleep(time.Until(imported.AddDate(1, 0, 0)))
 		var seen record.Revision
 		for _, at := range []string{"4", "3", "3"} {
 			var r etcdcmd.ExportResult
@@ -78,4 +77,17 @@ func TestEachExportJumpsAboveEarlierRestores(t *testing.T) {
 			seen = start + 3600*1000
 		}
 	})
+}
+
+// An export jumps by the whole margin although no node runs, and although its cluster has just jumped.
+func TestExportJumpsUnlessRevisionsAreKept(t *testing.T) {
+	config, _ := ctltest.EmptyBucket(t)
+	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a"), "--config", config)
+	for flag, jumps := range map[string]bool{"--keep-revisions=false": true, "--keep-revisions": false} {
+		var r etcdcmd.ExportResult
+		out := filepath.Join(t.TempDir(), "etcd.db")
+		testutil.Must(t, ctltest.RunJSON(t, &r, "export", "etcd", "--config", config, "--out", out, flag, "-o", "json"))
+		testutil.Equal(t, flag+": whether etcd begins a billion higher", r.Restore.Bump >= 1e9, jumps)
+		testutil.Equal(t, flag+": whether the command compacts", strings.Contains(r.Restore.Commands[0].Command, "--mark-compacted"), jumps)
+	}
 }

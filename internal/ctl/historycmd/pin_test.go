@@ -50,7 +50,7 @@ func TestPins(t *testing.T) {
 	}
 	var r backupcmd.RestoreResult
 	into := filepath.Join(t.TempDir(), "into")
-	err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-pin", "early", "--into-dir", into, "-o", "json")
+	err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-pin", "early", "--keep-revisions", "--into-dir", into, "-o", "json")
 	if err != nil || r.Revision != 10 || int(r.Records) != len(k.Fixture.At(9, 10)) {
 		t.Errorf("restore --to-pin: got %+v (error: %v), want revision 10 with %d records", r, err, len(k.Fixture.At(9, 10)))
 	}

@@ -17,18 +17,21 @@ import (
 )
 
 func TestAbove(t *testing.T) {
-	times := []time.Time{{}, clockStart, clockStart.Add(time.Second), clockStart.AddDate(1, 0, 0), clockStart.AddDate(50, 0, 0)}
+	times := []time.Time{{}, clockStart, clockStart.Add(time.Second), clockStart.AddDate(1, 0, 0), clockStart.AddDate(4, 0, 0)}
 	for _, rev := range []record.Revision{0, 1, 1e6, 1e11, 3e12} {
 		for _, epoch := range []record.Epoch{0, 7, 1e11} {
 			var before record.Pos
 			for _, now := range times {
-				to, err := Past{rev, epoch}.Above(now)
-				if err != nil || to.Revision < rev+registry.MostReserved || to.Epoch <= epoch || to.Revision < before.Revision || to.Epoch < before.Epoch {
+				to, err := Past{Revision: rev, Epoch: epoch, Written: clockStart}.Above(now)
+				if err != nil || to.Revision < rev+jumpMargin || to.Epoch <= epoch || to.Revision < before.Revision || to.Epoch < before.Epoch {
 					t.Errorf("above %d@%d at %v: %v after %v, %v", rev, epoch, now, to, before, err)
 				}
 				before = to
 			}
 		}
+	}
+	if to, err := (Past{}).Above(clockStart.AddDate(50, 0, 0)); err != nil {
+		t.Errorf("in fifty years: %v, %v", to, err)
 	}
 	if to, err := (Past{}).Above(clockStart.AddDate(60, 0, 0)); err == nil {
 		t.Errorf("by a clock that is decades ahead: %v", to)
@@ -38,6 +41,63 @@ func TestAbove(t *testing.T) {
 			t.Errorf("above %d: %v", rev, to)
 		}
 	}
+}
+
+// Wherever a history stands in relation to the clock, and however long ago it stopped, a jump clears it by the margin, and
+// a later jump clears a cluster that began with the first and has written at the clock's rate since.
+func TestLaterJumpEndsHigher(t *testing.T) {
+	const day = 24 * time.Hour
+	written := clockStart.AddDate(1, 0, 0)
+	for lead := -3 * jumpStep; lead <= 3*jumpStep; lead += jumpMargin / 2 {
+		for _, offset := range []record.Revision{-1, 0, 1} {
+			past := Past{Revision: clockRevision(written) + lead + offset, Written: written}
+			first, err := past.revisionAbove(written)
+			if err != nil || first < past.Revision+jumpMargin || first >= max(past.Revision+jumpMargin, clockRevision(written))+jumpStep {
+				t.Errorf("%+v jumps to %d (error: %v), want a margin above it, with no needless step", past, first, err)
+			}
+			for _, wait := range []time.Duration{time.Second, time.Hour, 5 * day, 6 * day, 12 * day, 400 * day} {
+				want := first + record.Revision(wait/time.Second)*revisionsPerSecond
+				if got, err := past.revisionAbove(written.Add(wait)); err != nil || got != want {
+					t.Errorf("%+v jumps to %d after %v (error: %v), want %d", past, got, wait, err, want)
+				}
+			}
+		}
+	}
+}
+
+func TestJumpKeepsItsMarginWithoutATrueDate(t *testing.T) {
+	now := clockStart.AddDate(1, 0, 0)
+	for _, written := range []time.Time{{}, now.AddDate(1, 0, 0)} {
+		past := Past{Revision: clockRevision(now), Written: written}
+		if got, err := past.revisionAbove(now); err != nil || got != past.Revision+jumpStep {
+			t.Errorf("%+v jumps to %d (error: %v), want one step", past, got, err)
+		}
+	}
+}
+
+// An operator may have bumped a followed etcd beyond the limit of a jump in Netsy. It must still be restorable as an etcd.
+func TestJumpTargetOfEtcdHasNoLimit(t *testing.T) {
+	if got, err := JumpTarget(t.Context(), memstore.New(nil), 4e12); err != nil || got < 4e12+jumpMargin {
+		t.Errorf("got %d (error: %v), want a margin above 4e12", got, err)
+	}
+}
+
+// A cluster that has just jumped is restored twice. The second restore must clear the first one's writes.
+func TestSecondRestoreOfAClusterThatHasJumped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(clockStart.AddDate(1, 0, 0)))
+		jumped, c, _, _ := begun(t, Options{Source: buckettest.Long(t).Store, Target: Target{Revision: 9}, Jump: true})
+		o, seen := Options{Source: jumped, Target: Target{Revision: c.Origin}, Jump: true}, c.Origin
+		for _, wait := range []time.Duration{time.Minute, time.Minute, 7 * 24 * time.Hour} {
+			time.Sleep(wait)
+			seen += record.Revision(wait/time.Second) * 1000
+			_, next, _, _ := begun(t, o)
+			if next.Origin <= seen {
+				t.Errorf("%v later, a restore begins at %d, want more than %d", wait, next.Origin, seen)
+			}
+			seen = next.Origin
+		}
+	})
 }
 
 // begun restores into a new bucket, and returns the bucket and the initial cluster.json that an elector creates there.
@@ -65,13 +125,13 @@ func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result
 }
 
 // For every target revision, the restored state is correct, and the cluster starts above every revision that the source
-// may have acknowledged. The fake clock is in the year 2000, so the clock's bound has no effect.
+// may have acknowledged. The fake clock is in the year 2000, so the clock adds nothing.
 func TestJumpClearsTheSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := buckettest.Long(t)
 		for rev := record.Revision(5); rev <= 17; rev++ {
-			into, c, res, recs := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: JumpAlways})
-			if c.Origin < 17+registry.MostReserved || c.CompactionRevision != c.Origin || c.Epoch <= 4 || res.Kept.Revision != rev {
+			into, c, res, recs := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: true})
+			if c.Origin < 17+jumpMargin || c.CompactionRevision != c.Origin || c.Epoch <= 4 || res.Kept.Revision != rev {
 				t.Errorf("to %d: %+v begins %+v", rev, res, c)
 			}
 			internal := func(r record.Record) bool { return r.Internal() }
@@ -81,8 +141,8 @@ func TestJumpClearsTheSource(t *testing.T) {
 			if got, want := slices.DeleteFunc(recs, internal), slices.DeleteFunc(b.At(rev, rev), internal); !slices.EqualFunc(got, want, same) {
 				t.Errorf("to %d: %v, want %v", rev, got, want)
 			}
-			_, again, _, _ := begun(t, Options{Source: into, Target: Target{Revision: c.Origin}, Jump: JumpAlways})
-			if again.Origin < c.Origin+registry.MostReserved || again.Epoch <= c.Epoch {
+			_, again, _, _ := begun(t, Options{Source: into, Target: Target{Revision: c.Origin}, Jump: true})
+			if again.Origin < c.Origin+jumpMargin || again.Epoch <= c.Epoch {
 				t.Errorf("to %d, and again from there: %+v after %+v", rev, again, c)
 			}
 		}
@@ -94,12 +154,12 @@ func TestJumpClearsTheSource(t *testing.T) {
 func TestSecondRestoreFromOneSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(clockStart.AddDate(1, 0, 0)))
-		for _, jump := range []Jump{JumpAlways, JumpNever} {
+		for _, jump := range []bool{true, false} {
 			o := Options{Source: buckettest.Long(t).Store, Target: Target{Revision: 9}, Jump: jump}
 			_, first, _, _ := begun(t, o)
 			time.Sleep(time.Minute)
 			_, second, _, _ := begun(t, o)
-			if second.Epoch < first.Epoch+60 || jump == JumpAlways && second.Origin < first.Origin+60*1000 {
+			if second.Epoch < first.Epoch+60 || jump && second.Origin < first.Origin+60*1000 {
 				t.Errorf("%+v a minute after %+v", second, first)
 			}
 		}
@@ -112,28 +172,9 @@ func TestEpochNeverGoesBack(t *testing.T) {
 		b.Remove(objectlog.ChunkKey(13)) // a gap doesn't hide the end
 		for known, above := range map[record.Epoch]record.Epoch{0: 4, 50: 50} {
 			_, c, res, _ := begun(t, Options{Source: b.Store, Target: Target{Revision: 6}, Past: Past{Epoch: known}})
-			if c.Epoch <= above || c.Origin != 6 || res.Jumped || res.Last.Epoch != 1 {
+			if c.Epoch <= above || c.Origin != 6 || res.Last.Epoch != 1 {
 				t.Errorf("%+v begins %+v, want an epoch above %d", res, c, above)
 			}
 		}
 	})
-}
-
-func TestJumpIfKubernetes(t *testing.T) {
-	b := buckettest.New(t)
-	b.Seal(1)
-	b.Write("a", "/app/secrets/a/b")
-	b.Flush()
-	jumps := func(rev record.Revision) bool {
-		_, _, res, _ := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: JumpIfKubernetes})
-		return res.Jumped
-	}
-	if jumps(2) || jumps(3) {
-		t.Error("it jumps without Kubernetes")
-	}
-	b.Write("/registry/pods/default/web")
-	b.Flush()
-	if !jumps(4) || !jumps(2) {
-		t.Errorf("with Kubernetes' keys: %v; to a moment before them: %v", jumps(4), jumps(2))
-	}
 }
