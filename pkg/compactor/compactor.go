@@ -87,6 +87,7 @@ type Compactor struct {
 	// ages holds the original times of the snapshots that a move has copied into this bucket. It is loaded only once,
 	// because no more snapshots are copied into the bucket of an active cluster.
 	ages bucket.Ages
+	made map[record.Revision]time.Time // the dates in the snapshots' headers
 	// surveyor tracks which snapshots use the current data key.
 	surveyor *keyring.RekeySurveyor
 	// roundTrip is the shortest time in which a chunk was read, or 0.

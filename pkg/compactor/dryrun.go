@@ -91,6 +91,9 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classifi
 			return err
 		}
 	}
+	if err := c.readDates(ctx, &l, list); err != nil {
+		return err
+	}
 	plan.Steps = append(plan.Steps, l.freeSnapshots(list)...)
 	if len(plan.Steps) > 0 {
 		for _, s := range list {

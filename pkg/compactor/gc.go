@@ -94,6 +94,14 @@ func (f *freeing) run(ctx context.Context) error {
 		return err
 	}
 	f.metrics.damaged.Set(float64(f.bad))
+	return f.oldSnapshots(ctx)
+}
+
+// oldSnapshots deletes the snapshots that no rule keeps.
+func (f *freeing) oldSnapshots(ctx context.Context) error {
+	if err := f.readDates(ctx, &f.limits, f.list); err != nil {
+		return err
+	}
 	return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
 }
 

@@ -21,7 +21,8 @@ type limits struct {
 	now       time.Time       // lower bound for the store's time
 	retention time.Duration
 	keep      int
-	kept      *retained // additional retention for restores; may be nil
+	policy    retentionPolicy
+	kept      *retained // what the policy keeps by the store's dates; may be nil
 }
 
 // limits returns the limits for a list of snapshots, at a time that the store's clock has reached.
@@ -35,11 +36,12 @@ func (o *Options) limits(list []classified, now time.Time) limits {
 			usable = append(usable, datedSnapshot{Revision: s.Revision, Stored: s.Modified})
 		}
 	}
-	kept := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
+	policy := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}
+	kept := policy.Keep(usable, now)
 	if o.followed != nil {
 		kept.keepBounds(o.followed.Gaps)
 	}
-	return limits{second: secondIntact(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
+	return limits{second: secondIntact(list), now: now, retention: o.Retention, keep: o.Keep, policy: policy, kept: &kept}
 }
 
 // freeUpTo returns the revision up to which chunks may be freed. A pass lists no slots beyond it, so the chunks that
@@ -130,14 +132,19 @@ func (l *limits) freeChunks(page []slot, known map[record.Revision]facts) (steps
 // freeSnapshots returns the steps that delete old snapshots below the second-newest intact snapshot. It keeps the
 // newest l.keep snapshots that are not known to be corrupt, and the snapshots retained for restores. The list must be
 // in ascending order.
+//
+// An operator who copies snapshots onto themselves, as to change their storage class, gives them all the same date in
+// the store. So a snapshot also stays if the policy keeps it by the dates in the headers.
 func (l *limits) freeSnapshots(list []classified) (steps []Step) {
+	byHeader := l.policy.Keep(datedByHeader(list), l.now)
 	usable := 0
 	for _, s := range slices.Backward(list) {
 		if s.state != corrupt {
 			usable++
 		}
-		kept := (s.state != corrupt && usable <= max(l.keep, 2)) || (l.kept != nil && l.kept.Snapshots[s.Revision])
-		if s.Revision < l.second && !kept && l.old(s.Modified) {
+		isRecent := s.state != corrupt && usable <= max(l.keep, 2)
+		isRetained := byHeader.Snapshots[s.Revision] || (l.kept != nil && l.kept.Snapshots[s.Revision])
+		if s.Revision < l.second && !isRecent && !isRetained && l.old(s.Modified) {
 			steps = append(steps, Step{Action: DeleteSnapshot, Key: objectlog.SnapshotKey(s.Revision), Size: s.Size, Version: s.Version})
 		}
 	}

@@ -110,7 +110,7 @@ func TestFreeChunksExhaustively(t *testing.T) {
 			states := digits(mask, 3, len(snapshotsAt))
 			var list []classified
 			for i, st := range states {
-				list = append(list, classified{snapshot.Listed{Revision: snapshotsAt[i], Modified: ruleOld}, state(st)})
+				list = append(list, classified{Listed: snapshot.Listed{Revision: snapshotsAt[i], Modified: ruleOld}, state: state(st)})
 			}
 			l := limits{second: secondIntact(list), now: ruleNow, retention: retention, keep: 2}
 			got := map[string]Action{}
@@ -200,7 +200,7 @@ func TestFreeSnapshotsExhaustively(t *testing.T) {
 			if d >= 3 {
 				modified = ruleYoung
 			}
-			list = append(list, classified{snapshot.Listed{Revision: record.Revision(i + 1), Modified: modified, Version: "v"}, state(d % 3)})
+			list = append(list, classified{Listed: snapshot.Listed{Revision: record.Revision(i + 1), Modified: modified, Version: "v"}, state: state(d % 3)})
 		}
 		for keep := range 5 {
 			l := limits{second: secondIntact(list), now: ruleNow, retention: retention, keep: keep}

@@ -36,12 +36,9 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 		return err
 	}
 	f := &freeing{pass: p, list: list, limits: c.o.limits(assumed(list), now)}
-	snapshots := func(ctx context.Context) error {
-		return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
-	}
 	// f.run skips the snapshots if the store refuses to delete a chunk, so free the snapshots in a separate step.
 	// Repeating a deletion is harmless.
-	for _, free := range []func(context.Context) error{f.run, snapshots, f.expirePins} {
+	for _, free := range []func(context.Context) error{f.run, f.oldSnapshots, f.expirePins} {
 		if err := free(ctx); errors.Is(err, objectstore.ErrPermanent) {
 			c.logger.Debug("the copy keeps objects that its retention no longer needs", "error", err)
 		} else if err != nil {

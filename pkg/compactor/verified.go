@@ -1,6 +1,8 @@
 package compactor
 
 import (
+	"time"
+
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -20,6 +22,7 @@ const (
 type classified struct {
 	snapshot.Listed
 	state state
+	made  time.Time // by its header; zero until readDates has read that
 }
 
 // secondIntact returns the second-newest verified snapshot, up to which objects may be freed, or 0 if there is none.

@@ -153,9 +153,9 @@ var fields = []field{
 	optional("snapshot.keep", func(c *Cluster) *int { return &c.Snapshot.Keep }, 3, integer(2, 1000),
 		"How many of the newest snapshots are kept: at least 2, in case the newest is damaged."),
 	optional("snapshot.restore_window", func(c *Cluster) *time.Duration { return &c.Snapshot.RestoreWindow }, 24*time.Hour, duration(10*time.Minute, 365*24*time.Hour, true),
-		"How far back every moment can be restored. \"0\" disables the window, and is the default in a file that sets snapshot.retention or snapshot.keep."),
+		"How far back every moment can be restored. \"0\" disables the window."),
 	optional("snapshot.keep_daily", func(c *Cluster) *int { return &c.Snapshot.KeepDaily }, 7, integer(0, 1000),
-		"The number of days for which a daily snapshot is kept. 0 disables them, and is the default in a file that sets snapshot.retention or snapshot.keep."),
+		"The number of days for which a daily snapshot is kept. 0 disables them."),
 
 	optional("backup.bucket", func(c *Cluster) *string { return &c.Backup.Bucket }, "", stringCodec("a bucket's URL, or the absolute path of a directory", backupBucket),
 		"A second bucket, in which the compactor keeps a copy: s3://BUCKET/PREFIX, gs://…, azblob://… or a directory. Options go into the query, as in ?region=eu-west-1&profile=backup. By default there is no copy."),

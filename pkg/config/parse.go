@@ -51,7 +51,6 @@ func parse(name string, b []byte, base *Cluster, named map[string]int) (*Cluster
 	}
 	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: named, bad: map[string]bool{}}
 	p.value("", v)
-	p.keepChosenRetention()
 	if base == nil {
 		p.checkRequired()
 	}
@@ -211,21 +210,6 @@ func (p *parser) suggest(section, name string) string {
 		}
 	}
 	return text.Hint(name[strings.LastIndexByte(name, '.')+1:], all)
-}
-
-// keepChosenRetention disables the default restore window and daily snapshots if the file configures retention
-// explicitly. The operator may rely on data being deleted after snapshot.retention, or on the size of the bucket.
-func (p *parser) keepChosenRetention() {
-	given := func(path string) bool { _, ok := p.at[path]; return ok }
-	if !given("snapshot.retention") && !given("snapshot.keep") {
-		return
-	}
-	if !given("snapshot.restore_window") {
-		p.cluster.Snapshot.RestoreWindow = 0
-	}
-	if !given("snapshot.keep_daily") {
-		p.cluster.Snapshot.KeepDaily = 0
-	}
 }
 
 func (p *parser) checkRequired() {

@@ -41,16 +41,16 @@ func TestDefaultsAreTheDesigns(t *testing.T) {
 	}
 }
 
-func TestChosenRetentionKeepsItsMeaning(t *testing.T) {
+func TestRetentionSettingsAreIndependent(t *testing.T) {
 	for members, want := range map[string]struct {
 		window time.Duration
 		days   int
 	}{
 		`"threshold_records": 5`:                     {24 * time.Hour, 7},
-		`"keep": 3`:                                  {0, 0},
-		`"retention": "1h"`:                          {0, 0},
-		`"keep": 5, "keep_daily": 2`:                 {0, 2},
-		`"restore_window": "2h", "retention": "30m"`: {2 * time.Hour, 0},
+		`"keep": 3`:                                  {24 * time.Hour, 7},
+		`"retention": "1h"`:                          {24 * time.Hour, 7},
+		`"keep": 5, "keep_daily": 2`:                 {24 * time.Hour, 2},
+		`"restore_window": "2h", "retention": "30m"`: {2 * time.Hour, 7},
 		`"restore_window": "0"`:                      {0, 7},
 	} {
 		c, err := Parse("f", []byte(with("snapshot", members)))

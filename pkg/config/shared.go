@@ -127,12 +127,11 @@ func BucketDefaults() *Cluster {
 	return c
 }
 
-// explicit returns the SharedFields that a cluster file sets: those that it names, and those that
-// it changes by implication, as snapshot.keep does with snapshot.restore_window.
+// explicit returns the SharedFields that a cluster file names.
 func (c *Cluster) explicit(named map[string]int) map[string]string {
-	values, defaults := map[string]string{}, BucketDefaults()
+	values := map[string]string{}
 	for _, path := range SharedFields() {
-		if _, ok := named[path]; ok || c.Get(path) != defaults.Get(path) {
+		if _, ok := named[path]; ok {
 			values[path] = c.Get(path)
 		}
 	}

@@ -13,7 +13,7 @@ func TestFileSettings(t *testing.T) {
 		`{"quota_mb": 0, "backup": {"bucket": "/copy"}, "snapshot": {"restore_window": "30d"}}`: {
 			"quota_mb": "0", "snapshot.restore_window": "720h",
 		},
-		`{"snapshot": {"keep": 3}}`: {"snapshot.keep": "3", "snapshot.restore_window": "0", "snapshot.keep_daily": "0"},
+		`{"snapshot": {"keep": 3}}`: {"snapshot.keep": "3"},
 	} {
 		file := filepath.Join(t.TempDir(), "cluster.jsonc")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {

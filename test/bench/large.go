@@ -36,7 +36,7 @@ var largeSteps = []largeStep{
 func largeStepNames() []string { return mapped(largeSteps, func(s largeStep) string { return s.name }) }
 
 // largeSettings keep the bucket small. The compactor is off until the step that measures it.
-const largeSettings = `{"snapshot": {"threshold_records": 1, "retention": "10m", "keep": 2}}`
+const largeSettings = `{"snapshot": {"threshold_records": 1, "retention": "10m", "keep": 2, "restore_window": "0", "keep_daily": 0}}`
 
 // largeTimeout limits each step.
 const largeTimeout = 30 * time.Minute

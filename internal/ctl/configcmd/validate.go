@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/tailscale/hujson"
 	"github.com/urfave/cli/v2"
@@ -40,18 +39,17 @@ func runValidate(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	var cluster *config.Cluster
 	var notes []string
 	switch bucket := c.String("bucket"); {
 	case bucket != "":
-		cluster, err = config.ForBucket(bucket, name)
+		_, err = config.ForBucket(bucket, name)
 	case onlyOverrides(b):
-		cluster, err = config.ForBucket("/any", name)
+		_, err = config.ForBucket("/any", name)
 		notes = []string{"it has no cluster_id and no storage, so it works only together with --bucket"}
 	default:
-		cluster, err = config.Parse(name, b)
+		_, err = config.Parse(name, b)
 	}
-	return validated(name, append(notes, fileNotes(b, cluster)...), err)
+	return validated(name, notes, err)
 }
 
 // Validation is the output of config validate.
@@ -67,25 +65,6 @@ func onlyOverrides(content []byte) bool {
 	var fields map[string]any
 	plain, _ := hujson.Standardize(bytes.Clone(content)) // the parser reports a syntax error later
 	return json.Unmarshal(plain, &fields) == nil && len(fields) > 0 && fields["cluster_id"] == nil && fields["storage"] == nil
-}
-
-// fileNotes returns the effects of a valid file that its author may not expect. cluster is nil for
-// an invalid one.
-func fileNotes(content []byte, cluster *config.Cluster) (notes []string) {
-	if cluster == nil {
-		return nil
-	}
-	var off []string
-	for _, name := range []string{"restore_window", "keep_daily"} {
-		if cluster.Get("snapshot."+name) == "0" && !bytes.Contains(content, []byte(`"`+name+`"`)) {
-			off = append(off, "snapshot."+name)
-		}
-	}
-	if len(off) > 0 {
-		notes = append(notes, "snapshot.keep and snapshot.retention turn off "+strings.Join(off, " and ")+
-			", so undo and restore reach back only about an hour: add what you need to the file")
-	}
-	return notes
 }
 
 // validated returns the result for a file. If there are problems, it also returns a summary error.

@@ -1,6 +1,7 @@
 package gcs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -86,7 +87,7 @@ func (s *Store) infoOf(attrs *storage.ObjectAttrs) objectstore.Info {
 		Key:      strings.TrimPrefix(attrs.Name, s.prefix),
 		Size:     attrs.Size,
 		Version:  versionOf(attrs.Generation),
-		Modified: attrs.Updated,
+		Modified: cmp.Or(attrs.Created, attrs.Updated), // of this generation; a change of class or metadata moves Updated
 	}
 }
 

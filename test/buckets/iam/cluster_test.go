@@ -28,7 +28,7 @@ func newSite(t *testing.T, storage func(role, prefix string) map[string]any) *si
 		cluster.Set("compaction_interval", "1s"),
 		cluster.Set("elector.deregistration_timeout", "2s"),
 		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1),
-		cluster.Set("snapshot", map[string]any{"threshold_records": 2, "retention": "10m", "keep": 2}),
+		cluster.Set("snapshot", map[string]any{"threshold_records": 2, "retention": "10m", "keep": 2, "restore_window": "0", "keep_daily": 0}),
 	)}
 }
 

@@ -77,7 +77,8 @@ func (c *gcsCloud) growOld(t *testing.T) {
 		if err != nil {
 			continue // deleted since
 		}
-		o.Updated = time.Now().Add(-2 * time.Hour)
+		o.Created = time.Now().Add(-2 * time.Hour)
+		o.Updated = o.Created
 		c.server.CreateObject(o) // replaces the object, keeping its generation
 	}
 }

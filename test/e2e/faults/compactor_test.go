@@ -24,7 +24,7 @@ var compactorMoments = []string{"event=snapshot_written", "event=compactor_step"
 // bucket as they left it.
 func TestKilledCompactor(t *testing.T) {
 	t.Parallel()
-	often := cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2})
+	often := cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2, "restore_window": "0", "keep_daily": 0})
 	c := newCluster(t, withCA(1, 0, often, cluster.InDirectory())...)
 	c.freed = true
 	rnd := random(t)

@@ -11,7 +11,7 @@ import (
 )
 
 // shortRetention keeps as little history as Netsy allows, so that the buckets reach their full size early in the soak.
-const shortRetention = `{"snapshot": {"retention": "10m", "keep": 2, "threshold_records": 2000}}`
+const shortRetention = `{"snapshot": {"retention": "10m", "keep": 2, "restore_window": "0", "keep_daily": 0, "threshold_records": 2000}}`
 
 // fleet is three encrypted nodes of netsy-node --bucket with a second bucket.
 type fleet struct {
