@@ -10,6 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -27,13 +28,16 @@ type FetchOptions struct {
 // ErrWentOn means that the server was written to while it was read.
 var ErrWentOn = errors.New("etcdsnap: the server's data changed")
 
+// ErrUsers means that the server has users or roles. Only its snapshot has their passwords.
+var ErrUsers = errors.New("etcdsnap: the server has users or roles, which can't be copied from it while it runs")
+
 // Fetch copies all keys at one revision from a running etcd-compatible server. The resulting File resembles the
 // snapshot of a freshly compacted etcd. The server must support Range, and also LeaseTimeToLive if it assigns real
 // lease ids.
 //
 // Unless o.Revision is set, Fetch returns ErrWentOn if the server's revision changed during the copy, except where
 // Watch shows that lease expiry was the only cause. It returns ErrIncomplete if it read fewer keys than the server
-// counts.
+// counts, and ErrUsers if the server has users or roles.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
 	db, tmp, err := createUnlinkedDB(o.Dir)
 	if err != nil {
@@ -71,10 +75,12 @@ type fetch struct {
 }
 
 func (f *fetch) all(ctx context.Context) error {
+	if err := f.checkNoUsers(ctx); err != nil {
+		return err
+	}
 	if err := f.allKeys(ctx); err != nil {
 		return err
 	}
-	f.noteUsers(ctx)
 	leases, err := f.leases(ctx)
 	if err != nil {
 		return err
@@ -132,23 +138,25 @@ func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
 	return leases, nil
 }
 
-// noteUsers records a warning if the server has users or roles. They can't be copied, because the API doesn't expose
-// passwords.
-func (f *fetch) noteUsers(ctx context.Context) {
-	const advice = "import a snapshot instead (etcdctl snapshot save), or make them again; until then Auth is off"
+// checkNoUsers returns ErrUsers unless the server is known to have no users and no roles. A copy without them would
+// serve everybody.
+func (f *fetch) checkNoUsers(ctx context.Context) error {
 	users, err := f.auth.UserList(ctx, &pb.AuthUserListRequest{})
 	var roles *pb.AuthRoleListResponse
 	if err == nil {
 		roles, err = f.auth.RoleList(ctx, &pb.AuthRoleListRequest{})
 	}
-	switch {
-	case status.Code(err) == codes.Unimplemented:
+	switch code := status.Code(err); {
+	case code == codes.Unimplemented: // as in kine
+		return nil
+	case code == codes.PermissionDenied, code == codes.Unauthenticated, errors.Is(err, rpctypes.ErrGRPCUserEmpty):
+		return fmt.Errorf("%w (Auth is on: %s)", ErrUsers, status.Convert(err).Message())
 	case err != nil:
-		f.leaveOut("the server may have users and roles (%s), and they are not imported: %s", status.Convert(err).Message(), advice)
+		return fmt.Errorf("etcdsnap: listing the server's users and roles: %w", err)
 	case len(users.Users)+len(roles.Roles) > 0:
-		f.leaveOut("the server's %d users and %d roles are not imported, because a running server doesn't reveal passwords: %s",
-			len(users.Users), len(roles.Roles), advice)
+		return fmt.Errorf("%w (%d users, %d roles)", ErrUsers, len(users.Users), len(roles.Roles))
 	}
+	return nil
 }
 
 func (f *fetch) leaveOut(format string, args ...any) {

@@ -15,7 +15,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/lease"
@@ -36,7 +38,9 @@ type live struct {
 	written   func(*live)
 	rewrite   func(*pb.RangeRequest) // simulates kine and its database
 	users     []string
-	denied    error // returned when listing users and leases
+	roles     []string
+	authErr   error // returned when listing users and roles
+	denied    error // returned when listing leases
 }
 
 func (s *live) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -82,11 +86,11 @@ func (s *live) LeaseLeases(context.Context, *pb.LeaseLeasesRequest) (*pb.LeaseLe
 }
 
 func (s *live) UserList(context.Context, *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
-	return &pb.AuthUserListResponse{Users: s.users}, s.denied
+	return &pb.AuthUserListResponse{Users: s.users}, s.authErr
 }
 
 func (s *live) RoleList(context.Context, *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
-	return &pb.AuthRoleListResponse{}, s.denied
+	return &pb.AuthRoleListResponse{Roles: s.roles}, s.authErr
 }
 
 func (s *live) serve(t *testing.T) *grpc.ClientConn {
@@ -306,21 +310,44 @@ func TestFetchIsComplete(t *testing.T) {
 	}
 }
 
-// TestFetchSaysWhatItLeavesOut checks that leases without keys are copied if the server lists them, and that users
-// never are.
+// A copy without the users would serve everybody, so Fetch needs to know that there are none.
+func TestFetchRefusesAServerWithUsers(t *testing.T) {
+	for name, c := range map[string]struct {
+		users, roles []string
+		answer, want error
+	}{
+		"none":             {},
+		"no Auth, as kine": {answer: status.Error(codes.Unimplemented, "unknown service")},
+		"users":            {users: []string{"root", "joe"}, want: ErrUsers},
+		"only a role":      {roles: []string{"app"}, want: ErrUsers},
+		"not as root":      {answer: rpctypes.ErrGRPCPermissionDenied, want: ErrUsers},
+		"without a login":  {answer: rpctypes.ErrGRPCUserEmpty, want: ErrUsers},
+		"no answer":        {answer: rpctypes.ErrGRPCNoLeader, want: rpctypes.ErrGRPCNoLeader},
+	} {
+		s := newLive(3)
+		s.users, s.roles, s.authErr = c.users, c.roles, c.answer
+		f, err := Fetch(t.Context(), s.serve(t), FetchOptions{Dir: t.TempDir()})
+		if err == nil {
+			check(t, f.Close())
+		}
+		if !errors.Is(err, c.want) {
+			t.Errorf("%s: got the error %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+// TestFetchSaysWhatItLeavesOut checks that leases without keys are copied if the server lists them.
 func TestFetchSaysWhatItLeavesOut(t *testing.T) {
 	for _, c := range []struct {
-		users  []string
 		denied error
 		leases int
 		says   []string
 	}{
 		{leases: 1},
-		{users: []string{"root", "joe"}, leases: 1, says: []string{"2 users and 0 roles are not imported"}},
-		{denied: rpctypes.ErrGRPCPermissionDenied, says: []string{"may have users", "leases without keys are not imported"}},
+		{denied: rpctypes.ErrGRPCPermissionDenied, says: []string{"leases without keys are not imported"}},
 	} {
 		s := newLive(3)
-		s.ttl, s.users, s.denied = map[int64]int64{7: 100}, c.users, c.denied
+		s.ttl, s.denied = map[int64]int64{7: 100}, c.denied
 		f, err := Fetch(t.Context(), s.serve(t), FetchOptions{Dir: t.TempDir()})
 		check(t, err)
 		leases, err := f.readLeases()

@@ -53,6 +53,8 @@ func withRemedy(err error) error {
 	switch code := status.Code(err); {
 	case errors.Is(err, etcdsnap.ErrWentOn):
 		return fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)
+	case errors.Is(err, etcdsnap.ErrUsers):
+		return fmt.Errorf("%w: save a snapshot with etcdctl snapshot save, and import it with --snapshot; or use --cutover", err)
 	case code == codes.Unavailable, code == codes.DeadlineExceeded, code == codes.ResourceExhausted:
 		return fmt.Errorf("%w; if the server is busy or restarting, run the command again", err)
 	}

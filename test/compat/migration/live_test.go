@@ -51,25 +51,13 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	}
 	newWorkload(t, e, false).run(300)
 	present, last := stateAt(t, e, 0), revision(t, e)
-	_, err := e.UserAdd(within(t), "root", "secret")
-	check(t, err)
-	_, err = e.UserGrantRole(within(t), "root", "root")
-	check(t, err)
-	_, err = e.AuthEnable(within(t))
-	check(t, err)
 
 	p := newPlace(t)
-	if _, err := p.ctl(t, "import", "etcd", "--keep-revisions", "--from", from); err == nil || !strings.Contains(err.Error(), "user name is empty") {
-		t.Errorf("without a user: %v", err)
-	}
-	done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from, "--user", "root:secret")
+	done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from)
 	if done["result"] != "imported" || done["etcd_revision"] != float64(last) || done["start_revision"] != float64(last+1) {
 		t.Errorf("%v", done)
 	}
-	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not imported") {
-		t.Errorf("of the users it says %s", said)
-	}
-	if again := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {
+	if again := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from); again["result"] != "already imported" {
 		t.Errorf("a second import: %v", again)
 	}
 	p.verify(t)
@@ -80,6 +68,19 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	check(t, err)
 	if got := <-watch; len(got.Events) != 1 || got.Events[0].Kv.ModRevision != put.Header.Revision {
 		t.Errorf("a watch from the import on: %+v", got)
+	}
+
+	_, err = e.UserAdd(within(t), "root", "secret")
+	check(t, err)
+	_, err = e.UserGrantRole(within(t), "root", "root")
+	check(t, err)
+	_, err = e.AuthEnable(within(t))
+	check(t, err)
+	for _, login := range [][]string{nil, {"--user", "root:secret"}} {
+		_, err := newPlace(t).ctl(t, append([]string{"import", "etcd", "--from", from}, login...)...)
+		if err == nil || !strings.Contains(err.Error(), "--snapshot") {
+			t.Errorf("with Auth on and the flags %q: got the error %v, want a refusal that names --snapshot", login, err)
+		}
 	}
 }
 
