@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"runtime/pprof"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc/health"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -60,6 +62,8 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.members != nil {
 		essential(func() error { return n.members.awaitRemoval(serving) })
 	}
+	unlinked := make(chan struct{})
+	essential(func() error { return n.awaitUnlinked(serving, unlinked) })
 	rolesEnded := make(chan struct{})
 	essential(func() error {
 		defer close(rolesEnded)
@@ -73,6 +77,11 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.Go(func() error {
 		defer stopReleasing()
+		select {
+		case <-unlinked: // no restart can finish the upload, so only the caller may give it up
+			n.shutdown.awaitCaller(ctx)
+		default:
+		}
 		n.shutdown.awaitTimeout()
 		return nil
 	})
@@ -82,6 +91,9 @@ func (n *Node) Run(ctx context.Context) error {
 	err := g.Wait()
 	stopHealth()
 
+	if diskNeeded != nil && errors.Is(err, mvcc.ErrUnlinked) {
+		err = fmt.Errorf("%w; writes that only this node had may be lost: %v", err, diskNeeded)
+	}
 	// Callers treat nil and ErrRemoved as a clean stop, so replace both if the disk is still needed.
 	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) {
 		err = diskNeeded
@@ -90,6 +102,19 @@ func (n *Node) Run(ctx context.Context) error {
 		err = errors.Join(err, f)
 	}
 	return n.closeStore(err, diskNeeded)
+}
+
+// awaitUnlinked closes unlinked and returns an error if the data directory's files lose their names. The node must
+// not go on voting with them. It stops as for a signal, and not by Node.fail, so that it uploads its records first.
+func (n *Node) awaitUnlinked(ctx context.Context, unlinked chan<- struct{}) error {
+	err := n.mvcc.AwaitUnlinked(ctx)
+	if err == nil {
+		return nil
+	}
+	close(unlinked)
+	n.log.Error("the data directory is gone: the node gives up its vote, and exits once the cluster has its writes",
+		"event", logevent.DataUnlinked, "error", err)
+	return fmt.Errorf("node: %w; find what did that, and start the node again", err)
 }
 
 // loop is a background task of a node. It handles its own errors, or passes them to Node.fail.

@@ -100,6 +100,15 @@ func (d *shutdown) awaitNoTerm() {
 	}
 }
 
+// awaitCaller blocks until the context of Node.Run ends, or the shutdown is abandoned or finishes.
+func (d *shutdown) awaitCaller(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-d.n.o.Abandon:
+	case <-d.ctx.Done():
+	}
+}
+
 // awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes. The
 // time of a check grows with the data, so the attempt that is running at the timeout may continue
 // while it advances.

@@ -35,6 +35,8 @@ const (
 	KeysReading = "keys_reading"
 	// DataSetAside: The local copy can't be trusted, and was moved aside.
 	DataSetAside = "data_set_aside"
+	// DataUnlinked: The database of a running node was deleted, moved or replaced. The node uploads its writes, and exits.
+	DataUnlinked = "data_unlinked"
 	// RecordsSetAside: Records that the cluster's history may lack were copied to a file before their removal.
 	RecordsSetAside = "records_set_aside"
 	// CommittedSetAside: Records that were set aside had been committed, so the cluster has lost acknowledged writes.

@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -133,6 +134,8 @@ type Store struct {
 
 	incarnation atomic.Pointer[string]
 	startCount  int64
+
+	wal atomic.Pointer[fs.FileInfo] // identifies the WAL's file; nil while there is none
 
 	watermark         watermarkFile
 	committedSetAside atomic.Int64
@@ -293,6 +296,7 @@ func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error
 	if err := makeWALRoom(path + "-wal"); err != nil {
 		return err
 	}
+	s.noteWAL()
 	if err := s.writer.prepare(); err != nil {
 		return err
 	}

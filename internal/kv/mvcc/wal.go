@@ -43,8 +43,10 @@ func (s *Store) leaveWAL() error {
 	if err := held.disconnect(); err != nil {
 		return err
 	}
+	s.wal.Store(nil)
 	switch err := setJournal(s.writer.conn, "delete"); {
 	case commitRefused(err):
+		s.noteWAL()
 		return nil
 	case err != nil: // the journal mode is now unknown
 		return s.poison(err)
@@ -70,6 +72,7 @@ func (s *Store) resumeWAL() error {
 	if _, err := s.writer.stored(); err != nil { // the first read creates the WAL file
 		return sqlfile.Wrap("read the stored state", err)
 	}
+	s.noteWAL()
 	return makeWALRoom(s.file.Name() + "-wal")
 }
 
