@@ -1,7 +1,6 @@
 package encryptioncmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +11,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/ctl/command"
-	"github.com/netsy-io/netsy/internal/ctl/target"
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -187,19 +183,25 @@ func runRotate(c *command.Call) (command.Result, error) {
 	return out.withStatus(c, b)
 }
 
+const ignoreCopyFlag = "ignore-second-bucket"
+
 func retireCommand() *command.Spec {
 	return &command.Spec{
 		Name:      "retire",
 		Usage:     "remove an unused master key or data key",
 		ArgsUsage: "ID | plain",
 		Description: `Refuses to remove the last master key, a master key in use by a running process or by this command, or a
-data key needed by a chunk, snapshot, pin or the second bucket. After retiring a master key, rotate the
-data key so that the old master key can't decrypt new data. After you retire "plain", unencrypted files
-are rejected at every revision.
+data key needed by a chunk, snapshot, pin or the second bucket. It also refuses to remove a master key
+until the others open the second bucket. After retiring a master key, rotate the data key so that the old
+master key can't decrypt new data. After you retire "plain", unencrypted files are rejected at every
+revision.
 
   netsyctl encryption retire --context prod 3f2a9c0d5e7b8146
   netsyctl encryption retire --context prod plain`,
-		Shared:      command.Cluster | command.SecondBucket | command.Output,
+		Shared: command.Cluster | command.SecondBucket | command.Output,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: ignoreCopyFlag, Usage: "retire a leaked master key although the second bucket may open only with that key"},
+		},
 		NamesBucket: true,
 		Run:         runRetire,
 	}
@@ -223,7 +225,7 @@ func runRetire(c *command.Call) (command.Result, error) {
 	out := &KeysOutput{OpenedWith: ring.MasterID(), Key: name}
 	switch d := ring.Document(); {
 	case d.Master(name) != nil:
-		out.done, err = "retired "+d.Master(name).String(), ring.RetireMaster(c.Context, name)
+		out.done, err = "retired "+d.Master(name).String(), retireMasterKey(c, b, ring, name)
 	case name == plainKey:
 		out.done, err = "plain files are refused at every revision", retireDataKey(c, b, ring, datafile.KeyID{})
 	case d.DataKey(id) != nil:
@@ -238,45 +240,30 @@ func runRetire(c *command.Call) (command.Result, error) {
 	return out.withStatus(c, b)
 }
 
+func retireMasterKey(c *command.Call, b *command.Bucket, ring *keyring.Ring, id string) error {
+	if !c.Bool(ignoreCopyFlag) {
+		if err := checkCopyOpens(c, b, ring.Document(), id); err != nil {
+			return err
+		}
+	}
+	return ring.RetireMaster(c.Context, id)
+}
+
 func retireDataKey(c *command.Call, b *command.Bucket, ring *keyring.Ring, id datafile.KeyID) error {
 	scan := func(st objectstore.Store) (keyring.Use, error) {
 		c.Progress.Step("reading the headers of the files in %s", st)
 		return keyring.FindUse(c.Context, st, id, func(n int) { c.Progress.At("headers", int64(n), 0) })
 	}
+	copyUses := func(second objectstore.Store) (bool, error) {
+		use, err := scan(second)
+		return use.Any(), err
+	}
 	return ring.RetireData(c.Context, id, func() (keyring.Use, error) {
+		d := ring.Document()
 		use, err := scan(b.Store)
 		if err == nil { // check the second bucket last: once the source has no file that uses the key, no such file can be copied
-			use.Copy, err = copyNeeds(c, b, ring.Document(), id, scan)
+			use.Copy, err = secondBucketBlocks(c, b, copyUses, func(reported *keyring.CopyUse) bool { return reported.Blocks(d, id) })
 		}
 		return use, err
 	})
-}
-
-// copyNeeds reports whether the second bucket needs a data key. It scans that bucket if possible, and otherwise relies
-// on the copier's report.
-func copyNeeds(c *command.Call, b *command.Bucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
-	report, err := backup.ReadReport(c.Context, b.Store)
-	if err != nil {
-		return false, err
-	}
-	to := cmp.Or(c.String("backup-bucket"), b.Settings.Backup.Bucket)
-	if to == "" {
-		return report != nil && report.Keys.Blocks(d, id), nil
-	}
-	storage, err := config.ParseSecondBucket(to, b.Settings.Storage)
-	if err != nil {
-		return false, command.WrongUse("--backup-bucket %w", err)
-	}
-	var use keyring.Use
-	second, err := target.OpenStore(c.Context, storage.Open(), target.Refuse)
-	if err == nil {
-		use, err = scan(second)
-	}
-	switch {
-	case err != nil && report == nil:
-		return false, fmt.Errorf("the second bucket may need the key, and can't be read: %w", err)
-	case err != nil || (report != nil && report.Store != second.String()): // the report may describe a different copy
-		return use.Any() || report.Keys.Blocks(d, id), nil
-	}
-	return use.Any(), nil
 }

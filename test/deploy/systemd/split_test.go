@@ -126,7 +126,8 @@ func TestSplitRoles(t *testing.T) {
 		netsyctl encryption add new.key
 		install -m 0640 -g netsy new.key /etc/netsy/master.key
 		systemctl restart netsy.target netsy-node
-		echo netsy | netsyctl encryption retire --encryption-key new.key $old
+		retire() { echo netsy | netsyctl encryption retire --encryption-key new.key $old; }
+		retire || { sleep 70; retire; } # the second bucket gets the new key within a minute
 		netsyctl encryption rotate`)
 	works("a new master key, as in docs/encryption.md")
 
