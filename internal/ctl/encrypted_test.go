@@ -118,7 +118,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 		{"nodes", nil, "node-1", "-"},
 	} {
 		for _, key := range []string{"", l.other, l.path("missing.key")} {
-			out, _, err := l.Try(tc.command, append([]string{"--encryption-key", key}, tc.args...)...)
+			out, _, err := l.Try(tc.command, append(keyFlag(key), tc.args...)...)
 			if tc.keyless == "-" {
 				if err != nil || !strings.Contains(out, tc.shows) {
 					t.Errorf("%s with the key %q: %v\n%s", tc.command, key, err, out)
@@ -265,10 +265,18 @@ func TestVerifyFindsForgeries(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, master := range []string{l.key, ""} {
-			out, err := ctltest.Run(t, "verify", "--dir", dir, "--encryption-key", master)
+			out, err := ctltest.Run(t, append([]string{"verify", "--dir", dir}, keyFlag(master)...)...)
 			if ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(out, "error: "+tc.kind+": "+key) {
 				t.Errorf("%s, with the key %q: %v\n%s", name, master, err, out)
 			}
 		}
 	}
+}
+
+// keyFlag returns the arguments that give a master key, or none if key is empty.
+func keyFlag(key string) []string {
+	if key == "" {
+		return nil
+	}
+	return []string{"--encryption-key", key}
 }

@@ -28,8 +28,11 @@ func Backup() *command.Spec {
 		Name:  "backup",
 		Usage: "copy a cluster's history into a second bucket or a directory, once",
 		Description: `Copies everything missing from the destination: first the current state, then older history and pins. The
-cluster can keep running; its bucket is only read. Nothing is replaced or deleted, so the copy stays
+cluster can keep running; its data is only read. Nothing is replaced or deleted, so the copy stays
 valid even if the command is killed. Run it again to resume.
+
+It first waits for the acknowledged writes to reach the bucket, by default for 5 s. If a node shows that
+some have not, it copies the rest and exits with 1.
 
 To use a copy, pass it as --bucket to verify, restore, history or undo. For a continuous copy that stays
 within a minute of the log, set backup.bucket in the cluster file instead. To use credentials for a
@@ -37,7 +40,7 @@ second S3 account, add ?profile=NAME to the URL.
 
   netsyctl backup --bucket s3://prod/netsy --into /var/backups/netsy
   netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
-		Shared: command.Cluster | command.Dir | command.TempDir | command.Output,
+		Shared: command.Cluster | command.Dir | command.Nodes | command.TempDir | command.Output,
 		Flags:  DestinationFlags("the second bucket (default: backup.bucket of the cluster file, or NETSY_BACKUP_BUCKET)"),
 		Run:    WithEndpointNote(runBackup),
 	}
@@ -100,10 +103,11 @@ func runBackup(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster, err := command.SourceCluster(c.Context, o.Source, o.ClusterID) // read cluster.json before reading the log
+	b, err := c.OpenBucket()
 	if err != nil {
 		return nil, err
 	}
+	uploads := past.AwaitUploads(c, b.Store, b.ClusterID)
 	c.Progress.Step("copying %s into %s", o.Source, o.Copy)
 	copier := backup.New(o)
 	result, err := copier.Once(c.Context)
@@ -113,8 +117,8 @@ func runBackup(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(past.OnNodesOnly(c.Advice, cluster, "back up"), DamagedWarnings(c.Advice, result)...)}
-	return &shown, nil
+	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(uploads.Warnings, DamagedWarnings(c.Advice, result)...)}
+	return &shown, uploads.Missing
 }
 
 // DamagedWarnings names the objects that a copy had to skip.

@@ -63,10 +63,11 @@ func runExportKeys(c *command.Call) (_ command.Result, err error) {
 	if err := checkNewDataFile(path); err != nil {
 		return nil, err
 	}
-	p, err := past.Open(c)
+	b, err := c.OpenBucket()
 	if err != nil {
 		return nil, err
 	}
+	p := past.In(c, b)
 	keys, err := keysLike(c, p.Source.Store, "")
 	if err != nil {
 		return nil, err
@@ -75,6 +76,7 @@ func runExportKeys(c *command.Call) (_ command.Result, err error) {
 	if err != nil {
 		return nil, err
 	}
+	past.AwaitTarget(c, b.Store, b.ClusterID, at)
 	state, err := undo.ReadState(c.Context, p.Source, sel, at, dir)
 	if err != nil {
 		return nil, err

@@ -149,3 +149,23 @@ func TestRescueRefuses(t *testing.T) {
 		}
 	}
 }
+
+func TestRescueOfADamagedDisk(t *testing.T) {
+	testutil.RealTime(t)
+	dir := t.TempDir()
+	c, _ := startAsAdmin(t, t.Context(), dir)
+	incarnation := c.Node(0).Incarnation()
+	testutil.Must(t, c.Close())
+	db := ctltest.OrPanic(filepath.Glob(filepath.Join(dir, "*", "netsy.db")))[0]
+	testutil.Must(t, os.WriteFile(db+"-distrusted", []byte(incarnation+"\na value differs"), 0o600))
+
+	args := []string{"rescue", "--from-data-dir", filepath.Dir(db), "--into", t.TempDir()}
+	if _, err := ctltest.Run(t, args...); err == nil || !strings.Contains(err.Error(), "a value differs") {
+		t.Errorf("got the error %v, want a refusal that names the damage", err)
+	}
+	for _, flag := range []string{"--dry-run", "--accept-damage"} {
+		if out := ctltest.MustRun(t, append(args, flag)...); !strings.Contains(out, "a value differs") {
+			t.Errorf("with %s, the damage is not named:\n%s", flag, out)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -141,11 +142,12 @@ func snapshotCreateCommand() *command.Spec {
 	return &command.Spec{
 		Name:  "create",
 		Usage: "create a snapshot now, regardless of the thresholds",
-		Description: `Deletes nothing, and is safe to run alongside a compactor. Writes that have not reached the bucket are
-not included; in quorum mode, that is the last 5 s of writes.
+		Description: `Deletes nothing, and is safe to run alongside a compactor. It first waits for the acknowledged writes to
+reach the bucket, by default for 5 s. If a node shows that some have not, it writes a snapshot of the rest
+and exits with 1.
 
   netsyctl bucket snapshot create --bucket s3://prod/netsy`,
-		Shared:      command.Cluster | command.TempDir | command.Output,
+		Shared:      command.Cluster | command.Nodes | command.TempDir | command.Output,
 		NamesBucket: true,
 		Run:         command.InBucket(runSnapshotCreate),
 	}
@@ -161,6 +163,7 @@ type SnapshotResult struct {
 	Records  int64           `json:"records"`
 	Size     int64           `json:"size"`
 	Base     record.Revision `json:"base"`
+	Warnings []string        `json:"warnings,omitempty"`
 }
 
 // snapshotMaker is the leader id in the header of snapshots that netsyctl creates.
@@ -171,6 +174,7 @@ func runSnapshotCreate(c *command.Call, b *command.Bucket) (_ command.Result, er
 	if err != nil {
 		return nil, err
 	}
+	uploads := past.AwaitUploads(c, b.Store, b.ClusterID)
 	st := snapshot.New(b.Store, snapshot.Options{Dir: c.TempDir()})
 	base, _, _, err := st.NewestIntact(c.Context)
 	if err != nil {
@@ -190,17 +194,17 @@ func runSnapshotCreate(c *command.Call, b *command.Bucket) (_ command.Result, er
 	defer func() { err = errors.Join(err, d.Close()) }()
 	m := &SnapshotResult{
 		Key: info.Key, Revision: info.Last.Revision, Epoch: info.Last.Epoch, Base: base.Revision,
-		Purged: info.Purged, Records: info.Records, Size: info.Size,
+		Purged: info.Purged, Records: info.Records, Size: info.Size, Warnings: uploads.Warnings,
 	}
 	if info.Last.Revision == base.Revision {
-		return m, nil // no writes since the base snapshot
+		return m, uploads.Missing // no writes since the base snapshot
 	}
 	c.Progress.Step("writing %s, %s, and reading it back", info.Key, text.Size(info.Size))
 	m.Created, err = st.Publish(c.Context, d, c.Progress.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	return m, nil
+	return m, uploads.Missing
 }
 
 func (m *SnapshotResult) Table(w io.Writer) {
@@ -212,6 +216,7 @@ func (m *SnapshotResult) Table(w io.Writer) {
 	table.Row(w, "revision", fmt.Sprintf("%d of epoch %d", m.Revision, m.Epoch))
 	table.Row(w, "history from", fmt.Sprintf("revision %d", m.Purged+1))
 	table.Row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, text.Size(m.Size)))
+	table.Rows(w, "warning", m.Warnings)
 }
 
 func snapshotVerifyCommand() *command.Spec {

@@ -123,8 +123,8 @@ func TestExportEtcd(t *testing.T) {
 			t.Errorf("to revision %s: %v", revision, err)
 		}
 	}
-	if text := ctltest.MustRun(t, "export", "etcd", "--out", out+"3", "--config", config, "--to-revision", "3"); !strings.Contains(text, "etcd starts at revision:     3") {
-		t.Errorf("want etcd to start at revision 3, got\n%s", text)
+	if text := ctltest.MustRun(t, "export", "etcd", "--out", out+"3", "--config", config, "--to-revision", "3"); !strings.Contains(text, "last revision:               3") {
+		t.Errorf("want the last revision 3, got\n%s", text)
 	}
 }
 

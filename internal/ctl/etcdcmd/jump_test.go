@@ -12,10 +12,12 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
 	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/internal/history/newbucket"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -90,4 +92,15 @@ func TestExportJumpsUnlessRevisionsAreKept(t *testing.T) {
 		testutil.Equal(t, flag+": whether etcd begins a billion higher", r.Restore.Bump >= 1e9, jumps)
 		testutil.Equal(t, flag+": whether the command compacts", strings.Contains(r.Restore.Commands[0].Command, "--mark-compacted"), jumps)
 	}
+}
+
+func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
+	l := ctltest.NewLiveLab(t, 1, etcdapi.ProfileEtcd)
+	l.Write("a", "1")
+	args := []string{"--keep-revisions", "--out", filepath.Join(t.TempDir(), "etcd.db")}
+	l.Fails("stop all nodes", "export etcd", args...)
+	testutil.Must(t, l.Cluster.Close())
+	reg := registry.New(l.Cluster.Store(), "dev-cluster") // a development cluster's nodes stay registered
+	testutil.Must(t, reg.Deregister(t.Context(), ctltest.OrPanic(reg.Node(t.Context(), "node-1"))))
+	l.Run("export etcd", args...)
 }

@@ -45,7 +45,7 @@ func pinAddCommand() *command.Spec {
 		ArgsUsage: "NAME",
 		Description: `Writes the state at that time to a single object, and verifies it by reading it back. The compactor
 deletes the pin once it has expired, according to the object store's clock. The newest writes are fetched
-from a node; if none is reachable, the command prints a warning.
+from a node, or else waited for.
 
   netsyctl pin add --bucket s3://prod/netsy before-upgrade
   netsyctl pin add --bucket s3://prod/netsy --at "2h ago" --expires-in 90d incident-4711`,
@@ -146,13 +146,14 @@ func addPin(c *command.Call, b *command.Bucket, name string, at replay.Moment, l
 		return bucket.Pin{}, nil, err
 	}
 	o := restore.Options{
-		Source: b.Store, Tail: past.NodesTail(c, b.Store, b.ClusterID), StateOnly: true,
+		Source: b.Store, Tail: past.NodesTail(c, b.Store, b.ClusterID), StateOnly: true, Auth: restore.AuthRestored,
 		Dir: c.TempDir(), Progress: p.Records, Reducing: p.Building,
 	}
 	past.WarnIfFuture(c, at, b.Store)
 	if o.Target, err = past.TargetOf(ctx, at, b.Store); err != nil {
 		return bucket.Pin{}, nil, err
 	}
+	past.AwaitTarget(c, b.Store, b.ClusterID, o.Target)
 	p.Step("reading %s", b.Store)
 	d, made, err := restore.Make(ctx, o)
 	if err != nil {
@@ -169,7 +170,7 @@ func addPin(c *command.Call, b *command.Bucket, name string, at replay.Moment, l
 		return bucket.Pin{}, nil, err
 	}
 	if o.Target.Revision == 0 && made.Next == nil && !made.FromNode {
-		warnings = past.OnNodesOnly(c.Advice, cluster, "pin")
+		warnings = past.OnNodesOnly(cluster)
 	}
 	added, _ := bucket.ParsePin(info)
 	return added, append(warnings, made.Warnings...), nil

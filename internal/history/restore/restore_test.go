@@ -32,7 +32,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // restored runs Make, publishes the draft in an empty bucket, verifies that bucket, and returns the records.
 func restored(t *testing.T, st objectstore.Store, target Target) ([]record.Record, datafile.Header, Result, error) {
 	t.Helper()
-	d, res, err := Make(t.Context(), Options{Source: st, Target: target, Dir: t.TempDir()})
+	d, res, err := Make(t.Context(), Options{Source: st, Target: target, Auth: AuthRestored, Dir: t.TempDir()})
 	if err != nil {
 		return nil, datafile.Header{}, res, err
 	}

@@ -179,9 +179,9 @@ func (l *lifetime) loss() {
 // elsewhere creates clusters under other prefixes by a restore, an import, and a bootstrap file that is uploaded
 // outside Netsy's roles.
 func (l *lifetime) elsewhere() {
-	l.ctl("operator-admin", keyPrefix, "restore", "--to-revision", "20", "--into-config", l.config("operator-admin", "restored/"))
+	l.ctl("operator-admin", keyPrefix, "restore", "--keep-revisions", "--to-revision", "20", "--into-config", l.config("operator-admin", "restored/"))
 	l.ctl("operator-admin", "imported/", "import", "etcd", "--snapshot", l.Path("etcd.db"))
-	l.ctl("operator-readonly", "restored/", "restore", "--to-revision", "20", "--into-file", l.Path("bootstrap"))
+	l.ctl("operator-readonly", "restored/", "restore", "--keep-revisions", "--to-revision", "20", "--into-file", l.Path("bootstrap"))
 	b, err := os.ReadFile(l.Path("bootstrap"))
 	must(l.t, err)
 	l.put("booted/bootstrap.netsy", b)

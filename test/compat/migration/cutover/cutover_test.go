@@ -230,8 +230,8 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// Only the export of a stopped cluster's last revision lets clients resume their watches.
-func TestExportBumpsUnlessFinal(t *testing.T) {
+// Only --keep-revisions lets clients resume their watches.
+func TestExportBumpsUnlessRevisionsAreKept(t *testing.T) {
 	w := newWorld(t, "etcd", false)
 	w.operate(w.cutover())
 	w.netsyHasWon()
@@ -246,6 +246,6 @@ func TestExportBumpsUnlessFinal(t *testing.T) {
 	export("--out running.db", "--name m2", true)
 	w.node.Stop()
 	export("--out earlier.db --at 3 --initial-cluster a=http://a:2380", "--name a --initial-advertise-peer-urls http://a:2380", true)
-	export("--out final.db", "--name m2", false)
-	export("--out guessed.db", "--data-dir is a guess", false)
+	export("--out final.db", "ETCD_DATA_DIR must be set", true)
+	export("--out kept.db --keep-revisions", "--name m2", false)
 }

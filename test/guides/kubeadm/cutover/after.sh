@@ -13,7 +13,7 @@ for i in 3 2 1; do
     while pgrep -x etcd > /dev/null; do sleep 0.1; done
     mv /var/lib/etcd /var/lib/etcd.fenced'
 done
-netsyctl export etcd --out netsy.db --etcd-data-dir /var/lib/etcd "${bucket[@]}"
+netsyctl export etcd --keep-revisions --out netsy.db --etcd-data-dir /var/lib/etcd "${bucket[@]}"
 restore_as_printed cp-{1,2,3}
 for i in 1 2 3; do on cp-$i 'mv /etc/kubernetes/etcd-before.yaml /etc/kubernetes/manifests/etcd.yaml'; done
 judge_switch back-to-etcd
