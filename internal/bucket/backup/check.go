@@ -86,7 +86,7 @@ func (c *Copier) Prove(ctx context.Context) error {
 	if c.lastEnd().Revision == 0 {
 		return nil // the source has no record yet
 	}
-	r, err := c.newChecker().Check(ctx, scrub.Present)
+	r, err := c.newChecker().Check(upkeep.Job(ctx), scrub.Present)
 	if err != nil || !r.Broken {
 		return err
 	}

@@ -166,6 +166,7 @@ func (c *Copier) tidy(ctx context.Context) error {
 }
 
 func (c *Copier) pass(ctx context.Context, everything bool) error {
+	ctx = upkeep.Job(ctx) // it may copy the whole bucket, and must leave a running cluster room for its commits
 	_, err := c.follow(ctx)
 	if err == nil || errors.Is(err, errBroken) { // the history before the break is still worth copying
 		err = errors.Join(err, c.archive(ctx, everything))

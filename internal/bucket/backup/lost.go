@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -55,7 +56,7 @@ func (c *Copier) mend(ctx context.Context) error {
 	if suspect := c.suspect.Swap(false); !lacks && !suspect {
 		return nil
 	}
-	if err := c.archive(ctx, true); err != nil {
+	if err := c.archive(upkeep.Job(ctx), true); err != nil {
 		return err
 	}
 	return c.Prove(ctx)
