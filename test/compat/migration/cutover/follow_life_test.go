@@ -423,7 +423,7 @@ func TestFollowersWrongSettings(t *testing.T) {
 	w.ends(w.inBucket("compare --endpoints http://"+address), 2, "write https://")
 }
 
-// Only compare reports them, because the follower must not pause a member for its hash.
+// The follower compares their revisions, because it must not pause a member for its hash. Only compare does that.
 func TestMembersThatDifferAreReported(t *testing.T) {
 	w := newWorld(t, "etcd", false)
 	w.ok(w.connect(w.members[0].url).Get(t.Context(), "applied"))
@@ -432,7 +432,8 @@ func TestMembersThatDifferAreReported(t *testing.T) {
 	w.saveEtcd("m0.db")
 	w.saveEtcd("m1.db")
 	w.restoreEtcd("MEMBER.db")
-	w.follower().AwaitOutput(t.Context(), "the bucket equals etcd")
+	w.follower().AwaitOutput(t.Context(), "the bucket is up to date")
+	w.statusSays(0, "members differ")
 	p := w.ctl("compare")
 	w.ends(p, 1, "members differ")
 	w.ends(p, 1, "each pauses its clients' requests")
