@@ -13,6 +13,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -164,4 +166,18 @@ func TestClientCertificateIsItsUser(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Another node may have issued a token just now, so a node asks the Primary before it refuses one, even for a
+// serializable read.
+func TestUnknownTokenIsLookedUpAtThePrimary(t *testing.T) {
+	inBubble(t, watch.Options{}, func(b *bubble) {
+		n, known := b.node(), b.joe()
+		n.refuses.Store(true)
+		must(b.T, n.read(known))
+		unknown := b.withToken(auth.NewToken("joe", time.Now(), auth.TokenTTL))
+		if _, err := n.admit(unknown, byKeys); status.Code(err) != codes.Unavailable {
+			b.Errorf("without a Primary: got %v, want Unavailable", err)
+		}
+	})
 }

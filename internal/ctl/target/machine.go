@@ -39,7 +39,10 @@ func (t *Target) useMachine() error {
 	default:
 		t.names.Bucket, t.names.Config, t.origin = machine.Bucket, machine.Config, origin
 	}
-	t.names.EncryptionKey = cmp.Or(t.names.EncryptionKey, values["NETSY_ENCRYPTION_KEY"])
+	key, named := values["NETSY_ENCRYPTION_KEY"]
+	if t.names.EncryptionKey = cmp.Or(t.names.EncryptionKey, key); named && t.names.EncryptionKey == "" {
+		return flags.WrongUse("NETSY_ENCRYPTION_KEY in %s %s", unitDir, flags.EmptyProtection)
+	}
 	t.unitBackup = values["NETSY_BACKUP_BUCKET"]
 	if len(misread) > 0 && t.warn != nil {
 		t.warn(fmt.Errorf("systemd ignores %s: write NAME=value without \"export\", in UTF-8 without a byte-order mark",

@@ -40,6 +40,13 @@ func TestFilesOfTheMachine(t *testing.T) {
 			t.Errorf("got %+v and the secret %q (%v), want %+v", got.names, secret, got.err, c)
 		}
 	}
+
+	if err := os.WriteFile(filepath.Join(unitDir, "node.env"), []byte("NETSY_ENCRYPTION_KEY=\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := Resolve(Input{}); got.err == nil || !strings.Contains(got.err.Error(), "is empty") {
+		t.Errorf("the units' key is empty: got %v, want a refusal", got.err)
+	}
 }
 
 func TestUnitFilesAsPeopleWriteThem(t *testing.T) {
