@@ -17,12 +17,13 @@ type Process struct {
 	Role      keyring.Role
 	ClusterID string
 	HasKey    bool // the process has a master key
+	MayBegin  bool // the result of Initial.MayBegin
 
 	// Nodes and electors only.
 	Trust   registry.Trust
 	Prober  Prober
-	Initial *Initial // nil unless the process has one of etcd's --initial-cluster flags
-	StoodBy bool     // the process stands by for a cutover into this bucket, or has done so
+	Initial Initial
+	StoodBy bool // the process stands by for a cutover into this bucket, or has done so
 
 	// Nodes only.
 	DataDir    string
@@ -61,8 +62,8 @@ var ErrMovePending = errors.New("the cluster has not moved here yet")
 var ErrCutoverPending = errors.New("waiting for netsyctl import etcd --cutover")
 
 // Decide returns an error unless p may start in the surveyed bucket. It writes nothing and never waits for a change.
-// After ErrMovePending, ErrCutoverPending, ErrPeersElsewhere or an outage of the bucket, call it again later with a
-// new survey.
+// After ErrNoCluster, ErrMovePending, ErrCutoverPending, ErrPeersElsewhere or an outage of the bucket, call it again
+// later with a new survey.
 func Decide(ctx context.Context, s *bucket.State, p Process) (Decision, error) {
 	if err := checkBucket(s, p); err != nil {
 		return Decision{}, err
@@ -76,8 +77,14 @@ func checkProcess(ctx context.Context, s *bucket.State, p Process) (d Decision, 
 	if err := checkInitial(ctx, s, p); err != nil {
 		return d, err
 	}
-	if d.WithoutKey, err = checkDiskAndKey(ctx, s, p); err != nil || p.Role == keyring.RoleCompactor {
+	if d.WithoutKey, err = checkDiskAndKey(ctx, s, p); err != nil {
 		return d, err
+	}
+	if lacksCluster(ctx, s, p) { // after the disk's check: a node that finds etcd's files must advise an import, not init
+		return d, fmt.Errorf("%w in %s", ErrNoCluster, s.Store())
+	}
+	if p.Role == keyring.RoleCompactor {
+		return d, nil
 	}
 	if p.Trust == registry.TrustCA {
 		if err := checkCA(ctx, s.Store(), p.ClusterID, p.Prober); err != nil {

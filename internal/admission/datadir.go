@@ -38,6 +38,10 @@ func MayHoldData(ctx context.Context, dir string) bool {
 	return err != nil || HasJoined(peeked) || len(space.Aside) > 0
 }
 
+func (p Process) mayHoldData(ctx context.Context) bool {
+	return p.DataDir != "" && MayHoldData(ctx, p.DataDir)
+}
+
 // IsCache reports whether a data directory holds only what its node has loaded while it stood by.
 func IsCache(ctx context.Context, dir string) bool {
 	peeked, err := mvcc.Peek(ctx, dir)

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,14 +11,12 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Initial holds etcd's --initial-cluster flags. As in etcd, they apply only to a process without data.
+// Initial holds the --initial-cluster flags. As in etcd, they apply only to a process without data.
 type Initial struct {
-	Existing  bool   // the process must not create a cluster
+	State     InitialState
 	TokenHash string // hash of --initial-cluster-token; empty if none was given
 	Peers     []Peer // the other members
 }
@@ -38,21 +35,16 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	hasDocument := s.Document().Kind != registry.KindAbsent
 	followsCutover := (p.StoodBy && hasDocument) || s.Document().Kind == registry.KindHandedOver
 	switch {
-	case in == nil:
+	case in.State == StateExisting && lacksCluster(ctx, s, p):
+		return fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
+			"or start the follower or the cutover from etcd first", st)
+	case len(in.Peers) == 0 && in.TokenHash == "":
 		return nil
 	case followsCutover:
 		// The peers that answer are etcd's fenced members, or nodes that are about to register. Waiting
 		// for them would prolong the cutover's pause.
 		return nil
-	case p.DataDir != "" && MayHoldData(ctx, p.DataDir):
-		return nil
-	case p.Role == keyring.RoleElector && s.Kind() == bucket.Orphaned:
-		return nil // an elector begins no cluster there, and tells the operator to put cluster.json back
-	case in.Existing && !hasDocument && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey):
-		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
-			"start the follower or the cutover from etcd first, "+
-			"or begin a cluster with --initial-cluster-state=new", st))
-	case len(in.Peers) == 0 && in.TokenHash == "":
+	case p.mayHoldData(ctx):
 		return nil
 	}
 	live := livePeers(ctx, in.Peers) // probe before listing the registrations, so that a live peer has had time to register
@@ -63,7 +55,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	}
 	nodes = append(nodes, list.Gone()...)
 	switch {
-	case !in.Existing && otherToken(nodes, in.TokenHash):
+	case in.State != StateExisting && otherToken(nodes, in.TokenHash):
 		return refuse("the cluster in %s has another --initial-cluster-token. For a new cluster, name another prefix "+
 			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)
 	case elsewhere(nodes, live):

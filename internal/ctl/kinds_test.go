@@ -59,6 +59,7 @@ var onEveryKind = map[string]struct{ args, followed, others string }{
 	"restore":                 {"--at now --into ./trial", works, works},
 	"rescue":                  {"--from-node 127.0.0.1:1 --into ./rescued", refuses, refuses},
 	"import etcd":             {"--snapshot ../etcd.db", refuses, "not empty"},
+	"init":                    {"", refuses, "not empty|already holds a cluster"},
 	"import keys":             {"../keys --yes", refuses, refuses},
 	"export etcd":             {"--out db", works, works},
 	"export keys":             {"--prefix a --out keys", works, works},

@@ -30,7 +30,7 @@ func commandTree() []*command.Spec {
 		under("Manage",
 			clustercmd.Group(), bucketcmd.Group()),
 		under("Set up",
-			setupcmd.Dev(), configcmd.Group(), setupcmd.Context(), certcmd.Group(),
+			setupcmd.Init(), setupcmd.Dev(), configcmd.Group(), setupcmd.Context(), certcmd.Group(),
 			encryptioncmd.Group(), setupcmd.DataDir(), setupcmd.Completion(), setupcmd.Version()),
 		under(command.OlderSpellings,
 			older("nodes", "cluster nodes", clustercmd.Nodes()),

@@ -14,11 +14,11 @@ const initialState = "initial-cluster-state"
 // InitialStateFlag is for the programs that can begin a cluster: nodes and electors.
 func InitialStateFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: initialState, EnvVars: []string{"NETSY_INITIAL_CLUSTER_STATE"}, DefaultText: "new",
-		Usage: "new, or existing: an elector, or a node without data, then refuses an empty bucket, such as a mistyped one",
-		Action: func(_ *cli.Context, state string) error {
-			if state != "" && state != "new" && state != "existing" {
-				return fmt.Errorf("--%s must be new or existing, not %q", initialState, state)
+		Name: initialState, EnvVars: []string{"NETSY_INITIAL_CLUSTER_STATE"}, DefaultText: "wait for netsyctl init, except in a directory",
+		Usage: "what to do in an empty bucket: new begins a throwaway cluster, and existing exits",
+		Action: func(_ *cli.Context, text string) error {
+			if _, err := admission.ParseInitialState(text); err != nil {
+				return fmt.Errorf("--%s %w", initialState, err)
 			}
 			return nil
 		},
@@ -27,8 +27,6 @@ func InitialStateFlag() cli.Flag {
 
 // WithInitialState adds the value of InitialStateFlag to a server's options.
 func WithInitialState(c *cli.Context, o server.Options) server.Options {
-	if c.String(initialState) == "existing" {
-		o.Initial = &admission.Initial{Existing: true}
-	}
+	o.Initial = &admission.Initial{State: admission.InitialState(c.String(initialState))}
 	return o
 }

@@ -38,6 +38,7 @@ func (proc *process) admit(ctx context.Context, role keyring.Role) error {
 	announced := ""
 	for {
 		err := proc.awaitStorage(ctx, func() error { return proc.decide(ctx, role) })
+		proc.waitingFor.Store(nil)
 		switch {
 		case err == nil:
 			return proc.openKeys(ctx, role)
@@ -54,6 +55,9 @@ func (proc *process) admit(ctx context.Context, role keyring.Role) error {
 				proc.log.Info(announced, "event", logevent.CutoverAwaited)
 			}
 			err = wait.For(ctx, movePoll)
+		case errors.Is(err, admission.ErrNoCluster):
+			proc.showNoCluster(err)
+			err = backoff.Wait(ctx)
 		case errors.Is(err, admission.ErrPeersElsewhere):
 			proc.setStatus("waiting: " + err.Error())
 			proc.log.Warn("waiting, to avoid starting a second cluster", "event", logevent.PeersElsewhere, "error", err)
@@ -85,7 +89,9 @@ func (proc *process) decide(ctx context.Context, role keyring.Role) error {
 	settings, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
 		return admission.Decide(ctx, state, p)
 	})
-	if err != nil {
+	if errors.Is(err, admission.ErrNoCluster) {
+		return proc.adviseInit(err)
+	} else if err != nil {
 		return err
 	}
 	proc.adoptSettings(policy.Role(role), settings, state.Head() == nil)
@@ -161,9 +167,9 @@ func (proc *process) prepareNetwork(ctx context.Context) error {
 }
 
 func (proc *process) describe(role keyring.Role) admission.Process {
-	p := admission.Process{Role: role, ClusterID: proc.Cluster.ClusterID, HasKey: proc.Cluster.Encryption.Key != ""}
+	p := admission.Process{Role: role, ClusterID: proc.Cluster.ClusterID, HasKey: proc.Cluster.Encryption.Key != "", MayBegin: proc.options.mayBegin()}
 	if role != keyring.RoleCompactor {
-		p.Prober, p.Initial, p.StoodBy = proc.network(), proc.options.Initial, proc.reporter != nil
+		p.Prober, p.Initial, p.StoodBy = proc.network(), proc.options.initial(), proc.reporter != nil
 	}
 	if proc.TrustsBucket() {
 		p.Trust = registry.TrustBucket

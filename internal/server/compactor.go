@@ -55,11 +55,9 @@ func runCompactor(ctx context.Context, o Options, dir string) error {
 	return g.Wait()
 }
 
-// errNoCluster makes a timer with a mistyped bucket fail, instead of succeeding for ever.
-var errNoCluster = errors.New("no cluster has begun")
-
+// noClusterIn makes a timer with a mistyped bucket fail, instead of succeeding for ever.
 func noClusterIn(store any) error {
-	return fmt.Errorf("%w in %s: check the bucket and its prefix, or start the nodes first", errNoCluster, store)
+	return fmt.Errorf("%w in %s: check the bucket and its prefix, or start the nodes first", admission.ErrNoCluster, store)
 }
 
 // CompactOnce runs a single compaction pass.
@@ -79,7 +77,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	switch {
 	case errors.Is(err, admission.ErrMovePending), errors.Is(err, admission.ErrCutoverPending):
 		return compactor.Report{Outcome: compactor.NoCluster}, nil
-	case errors.Is(err, errNoCluster):
+	case errors.Is(err, admission.ErrNoCluster):
 		return compactor.Report{Outcome: compactor.NoCluster}, err
 	case err != nil:
 		return compactor.Report{}, err

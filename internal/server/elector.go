@@ -91,7 +91,7 @@ func (proc *process) newElector(leaderID string, own pb.PeerServer) (*elector.El
 	o := elector.Options{
 		Store: instrumented.Wrap(proc.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
 		OwnNode: own, AdvertiseAddr: proc.AdvertiseElection, Quorum: c.Replication.Quorum,
-		Cluster: c, LeaseDuration: c.LeaseDuration(),
+		Cluster: c, LeaseDuration: c.LeaseDuration(), NeedsHistory: !proc.options.mayBegin(),
 		Dialer: proc.network(),
 		Logger: proc.log.Named("elector"), Metrics: elector.NewMetrics(proc.metrics),
 	}

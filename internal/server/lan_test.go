@@ -74,6 +74,7 @@ type command struct {
 	file           map[string]string // the settings in its cluster file; nil without one
 	compacts       bool              // a node with a compactor
 	existing       bool              // --initial-cluster-state=existing
+	awaitsInit     bool              // without --initial-cluster-state; other commands have "new"
 	metricsURL     string
 }
 
@@ -114,8 +115,11 @@ func (h *host) options() Options {
 		h.lan.must(p.Cluster.Set(path, value))
 	}
 	o := silent(p)
-	if h.existing {
-		o.Initial = &admission.Initial{Existing: true}
+	switch {
+	case h.existing:
+		o.Initial = &admission.Initial{State: admission.StateExisting}
+	case !h.awaitsInit:
+		o.Initial = &admission.Initial{State: admission.StateNew}
 	}
 	if h.second != nil {
 		p.Cluster.Backup.Bucket, o.SecondStore = "s3://second", h.second

@@ -36,7 +36,7 @@ type Options struct {
 	Sockets Sockets
 	Adjust  Adjust
 
-	// Initial holds etcd's --initial-cluster flags. It may be nil.
+	// Initial holds the --initial-cluster flags. It may be nil.
 	Initial *admission.Initial
 	// Membership is the node's name and peer URLs from etcd's flags. If it is nil, they are derived from Settings.
 	Membership *node.Membership

@@ -161,8 +161,7 @@ func openStore(ctx context.Context, o Options) (objectstore.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	mayBegin := !o.followsEtcd && (o.Initial == nil || !o.Initial.Existing)
-	if missing && mayBegin {
+	if missing && !o.followsEtcd && o.mayBegin() {
 		o.Logger.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
 			"A bucket in object storage begins with s3://, gs:// or azblob://",
 			"event", logevent.BucketCreated, "directory", storage.BucketName)

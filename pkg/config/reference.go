@@ -61,7 +61,7 @@ Each program's ` + "`--help`" + ` describes its variables, as does ` + "`netsyct
 
 const settingsTail = `
 ` + "`--with-elector` (`NETSY_WITH_ELECTOR`) and `--with-compactor` (`NETSY_WITH_COMPACTOR`)" + ` run those roles inside a node. Both are on with --bucket.
-With ` + "`--initial-cluster-state=existing` (`NETSY_INITIAL_CLUSTER_STATE`)" + `, an elector, or a node without data, refuses an empty bucket. ` + "`netsy-compactor`" + ` also
+` + "`--initial-cluster-state` (`NETSY_INITIAL_CLUSTER_STATE`)" + ` says what a node or an elector does in [an empty bucket](guides/one-command.md#an-empty-prefix). ` + "`netsy-compactor`" + ` also
 has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), [`--follow-etcd`](guides/follow-etcd.md) (`NETSY_FOLLOW_ETCD`), `--follow-interval` (`NETSY_FOLLOW_INTERVAL`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
 `
 

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -50,7 +51,8 @@ func (c *Cluster) serverOptions(name string) server.Options {
 	return server.Options{
 		Settings: &config.Process{Cluster: cluster, NodeID: name, TLS: c.certs.files(name)},
 		Store:    c.store, Logger: c.o.Logger.Named(name),
-		Adjust: server.Adjust{Keyring: func(o *keyring.Options) { o.Poll = keyringPoll }},
+		Initial: &admission.Initial{State: admission.StateNew},
+		Adjust:  server.Adjust{Keyring: func(o *keyring.Options) { o.Poll = keyringPoll }},
 	}
 }
 

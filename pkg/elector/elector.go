@@ -69,7 +69,8 @@ func New(opt Options) (*Elector, error) {
 	}
 	e.lock = lock
 	e.origin = bootstrap.New(bootstrap.Options{
-		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Trust: registry.TrustOf(opt.Dialer), MayCreate: e.mayCreate, Logger: opt.Logger,
+		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Trust: registry.TrustOf(opt.Dialer), Logger: opt.Logger,
+		MayCreate: e.mayCreate, NeedsHistory: opt.NeedsHistory,
 		Snapshots: snapshot.New(opt.Store, snapshot.Options{Logger: opt.Logger}),
 	})
 	return e, nil

@@ -51,6 +51,8 @@ type Options struct {
 
 	// Quorum is used only to create cluster.json. Elections use the value recorded there.
 	Quorum int
+	// NeedsHistory keeps the elector from beginning an empty cluster. It then begins one only from a history in the bucket.
+	NeedsHistory bool
 
 	// Cluster supplies each setting of the cluster file that is zero below. The default is config.Defaults.
 	Cluster *config.Cluster

@@ -50,8 +50,9 @@ const (
 	waitReports = 10 * time.Second
 )
 
-// Start starts a member, and returns once it can serve requests. The member joins the bucket's cluster, or creates a
-// cluster if the bucket is empty. Start waits while the bucket is unavailable or the cluster can't elect a Primary.
+// Start starts a member, and returns once it can serve requests. The member joins the bucket's cluster. Start waits
+// while the bucket is unavailable or the cluster can't elect a Primary. It also waits while the bucket is empty, until
+// [Init] or "netsyctl init" has created the cluster. Only a bucket that is a directory needs neither.
 //
 // ctx applies only to startup. Give it a deadline, because some conditions need an operator. The reason for waiting is
 // logged, and included in the error when ctx expires. Call Close to stop the member.

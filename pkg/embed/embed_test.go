@@ -230,3 +230,44 @@ func TestPortsOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+// A member in an empty remote bucket says why it doesn't start.
+func TestStartWaitsForInit(t *testing.T) {
+	testutil.RealTime(t)
+	t.Parallel()
+	ctx, giveUp := context.WithCancel(patience(t))
+	defer giveUp()
+	c := Config{Bucket: "s3://demo/prod", DataDir: t.TempDir(), PeerAddress: anyLocalPort, Log: onText{"cluster_awaited", giveUp}}
+	o, err := c.serverOptions()
+	must(t, err)
+	o.Store = memstore.New(time.Now)
+	if _, err := start(ctx, o, nil, 0); err == nil || !strings.Contains(err.Error(), "netsyctl init --bucket s3://demo/prod") {
+		t.Errorf("got %v, want an error with the command", err)
+	}
+}
+
+// onText is a log that calls a function when a line has a text.
+type onText struct {
+	text string
+	call func()
+}
+
+func (w onText) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.text) {
+		w.call()
+	}
+	return len(line), nil
+}
+
+func TestInit(t *testing.T) {
+	testutil.RealTime(t)
+	t.Parallel()
+	c := Config{Bucket: t.TempDir(), DataDir: t.TempDir()}
+	must(t, Init(t.Context(), c.Bucket, ""))
+	_, client := run(t, c)
+	put(t, client, "one")
+	if err := Init(t.Context(), c.Bucket, ""); err == nil || !strings.Contains(err.Error(), "already holds a cluster") {
+		t.Errorf("a second Init: got %v, want a refusal", err)
+	}
+	expectKeys(t, client, 1)
+}

@@ -30,6 +30,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/server"
@@ -156,6 +157,7 @@ func (m *machine) options() server.Options {
 		Settings:    p,
 		Logger:      hclog.New(&hclog.LoggerOptions{Name: m.name, Level: hclog.LevelFromString(*logLevel)}),
 		Store:       m.store,
+		Initial:     &admission.Initial{State: admission.StateNew},
 		SecondStore: c.second,
 		Network:     func(*identity.Source) server.Network { return m },
 	}

@@ -178,7 +178,7 @@ func (t *target) startNode(b *builds, cmd *exec.Cmd, env []string, listener stri
 		return err
 	}
 	cmd.Env = append(append(os.Environ(), env...),
-		"NETSY_NODE_ID="+nodeName(i), "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
+		"NETSY_NODE_ID="+nodeName(i), "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn", "NETSY_INITIAL_CLUSTER_STATE=new",
 		"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
 		"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2])
 	if b.logs != "" {

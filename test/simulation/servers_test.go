@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -90,8 +91,9 @@ func (m *machine) serverOptions(p *party) server.Options {
 			Cluster: c, NodeID: m.name, DataDir: p.dir,
 			AdvertiseClient: m.name + ":2378", AdvertisePeer: m.name + peerPort, AdvertiseElection: m.name + peerPort,
 		},
-		Logger: m.w.log.Named(m.name),
-		Store:  m.w.bucket.of(p),
+		Logger:  m.w.log.Named(m.name),
+		Initial: &admission.Initial{State: admission.StateNew},
+		Store:   m.w.bucket.of(p),
 		Network: func(own *identity.Source) server.Network {
 			p.source.Store(own)
 			return dialer{p}

@@ -58,6 +58,8 @@ const (
 	NodeDisplaced = "node_displaced"
 	// NodeMoved: A node is starting with addresses that differ from its registration.
 	NodeMoved = "node_moved"
+	// ClusterAwaited: The bucket is empty, so the process waits. Its name may be mistyped; otherwise, run `netsyctl init`.
+	ClusterAwaited = "cluster_awaited"
 	// PeersElsewhere: A new node running as etcd is waiting, because members of --initial-cluster are running without
 	// using its bucket.
 	PeersElsewhere = "peers_elsewhere"

@@ -29,6 +29,10 @@ type Options struct {
 	// MayCreate, if set, is called right before cluster.json is created. An error prevents that, and EnsureCluster
 	// returns it.
 	MayCreate func(context.Context) error
+
+	// NeedsHistory refuses to begin an empty cluster. Admission keeps most electors out of an empty bucket, but not one
+	// that was running when the bucket was emptied, nor that of a node with data.
+	NeedsHistory bool
 }
 
 // Bootstrapper establishes a cluster's initial history. It remembers which objects it has validated, so that retries
@@ -96,6 +100,10 @@ func (s *Bootstrapper) create(ctx context.Context, cutover registry.Cutover) (re
 		if err := s.o.MayCreate(ctx); err != nil {
 			return registry.Cluster{}, err
 		}
+	}
+	if from == Nothing && s.o.NeedsHistory { // after MayCreate, whose error names a node that still has the data
+		return registry.Cluster{}, refuse(ErrEmpty, registry.ClusterKey, "check the bucket's name and prefix; if they are right, "+
+			"the bucket was emptied: see docs/guides/lost-bucket.md")
 	}
 	b.Quorum, b.Trust = s.o.Quorum, s.o.Trust
 	c, err := s.o.Registry.CreateCluster(ctx, b)

@@ -26,6 +26,8 @@ func refuse(kind error, key, format string, args ...any) error {
 var (
 	// ErrClusterLost means that cluster.json is missing, but there are objects that only a running cluster writes.
 	ErrClusterLost = errors.New("cluster.json is missing, but there was a cluster")
+	// ErrEmpty means that the bucket holds no history, and that this elector may not begin an empty one.
+	ErrEmpty = errors.New("the bucket holds no cluster")
 	// ErrClusterOld means that no elector has led according to cluster.json, but there are objects that only a running
 	// cluster writes.
 	ErrClusterOld = errors.New("cluster.json is older than the rest of the bucket")

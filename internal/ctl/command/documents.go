@@ -54,7 +54,7 @@ func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
 		return advice.Errorf("%s holds a copy of %s, and no cluster: %s shows the next step",
 			b.Store, marker.Source, advice.Netsyctl("status"))
 	}
-	return advice.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
+	return advice.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or create the cluster with netsyctl init and start it; "+
 		"if the bucket was emptied, %s shows the next step",
 		registry.ErrNotFound, b.Store, advice.Netsyctl("status"))
 }

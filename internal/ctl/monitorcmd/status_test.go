@@ -185,7 +185,7 @@ func TestStatusWatch(t *testing.T) {
 	}
 	l.Must(os.Rename(l.Path("objects/cluster.json"), l.Path("kept")))
 	for s := range seen {
-		if strings.Contains(s, "no elector has initialized") {
+		if strings.Contains(s, "or the bucket was emptied") {
 			break
 		}
 	}

@@ -74,13 +74,7 @@ var resolves = func(host string) bool {
 
 // initialCluster reads the settings that describe a new member's cluster.
 func (t *translator) initialCluster(self string) {
-	switch state := t.given["initial-cluster-state"]; flags.Word(state.text) {
-	case "existing":
-		t.Initial.Existing = true
-	case "new", "":
-	default:
-		t.refuse(state.source, "must be new or existing (got %q)", state.text)
-	}
+	t.Initial.State = t.initialState()
 	if token, ok := t.given["initial-cluster-token"]; ok {
 		t.Initial.TokenHash = fmt.Sprintf("%.8x", sha256.Sum256([]byte(token.text)))
 		t.Membership.TokenHash = t.Initial.TokenHash
@@ -91,6 +85,23 @@ func (t *translator) initialCluster(self string) {
 			t.Initial.Peers = append(t.Initial.Peers, admission.Peer{Name: name, Address: u.Host})
 		}
 	}
+}
+
+// initialState combines etcd's setting with Netsy's. etcd's "new" doesn't count: units carry it for ever, so it would
+// let a replacement with a mistyped prefix begin a second cluster.
+func (t *translator) initialState() admission.InitialState {
+	const name = "initial-cluster-state"
+	parse := func(source, text string) admission.InitialState {
+		state, err := admission.ParseInitialState(flags.Word(text))
+		if err != nil {
+			t.refuse(source, "%v", err)
+		}
+		return state
+	}
+	if etcds := t.given[name]; parse(etcds.source, etcds.text) == admission.StateExisting {
+		return admission.StateExisting
+	}
+	return parse(variable("NETSY", name), t.get(name))
 }
 
 func (t *translator) peerURLs(name string) []*url.URL {

@@ -1,5 +1,5 @@
 // Package newbucket seeds an empty bucket with a single snapshot, plus a keyring if it is encrypted.
-// Restore, rescue and import all end with it.
+// Init, restore, rescue and import all end with it.
 package newbucket
 
 import (
@@ -33,6 +33,12 @@ type Progress interface {
 	Bytes(snapshot.Progress)
 }
 
+// Quiet is a Progress without an operator.
+type Quiet struct{}
+
+func (Quiet) Step(string, ...any)     {}
+func (Quiet) Bytes(snapshot.Progress) {}
+
 // FillOptions describe what accompanies the snapshot.
 type FillOptions struct {
 	Keys     Keys
@@ -65,10 +71,30 @@ func (b Bucket) Fill(ctx context.Context, d *snapshot.Draft, o FillOptions, p Pr
 	if err != nil {
 		return err
 	}
-	if there, _, err := b.SoleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
-		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty the destination, and run the command again", b.Store), err)
+	switch isOrigin, err := b.beginsWith(ctx, info.Last.Revision); {
+	case err != nil:
+		return fmt.Errorf("%s is written, but %s could not be checked for another writer: %w", info.Key, b.Store, err)
+	case !created || !isOrigin:
+		return fmt.Errorf("something else began to write into %s meanwhile: see whether that is the cluster you want, "+
+			"or run the command again with an empty prefix", b.Store)
 	}
 	return nil
+}
+
+// beginsWith reports whether the bucket's cluster has begun with the given snapshot, or can begin with nothing else.
+// Nodes that were waiting for a cluster begin it as soon as they see the snapshot.
+func (b Bucket) beginsWith(ctx context.Context, rev record.Revision) (bool, error) {
+	state := bucket.Inspect(ctx, b.Store)
+	snapshots := state.Snapshots().Files // listed before cluster.json is read, because a cluster that has begun adds more
+	switch state.Kind() {
+	case bucket.Cluster:
+		c, err := state.Cluster()
+		return c.Origin == rev, err
+	case bucket.Seeded:
+		isAlone := len(snapshots) == 1 && snapshots[0].Revision == rev && !state.Has(bucket.BootstrapKey)
+		return isAlone, state.Err()
+	}
+	return false, state.Err()
 }
 
 // CheckEmpty returns ErrNotEmpty if the bucket holds anything other than leftovers of stopped processes. It returns the
@@ -108,6 +134,6 @@ func (b Bucket) SoleSnapshot(ctx context.Context) (rev record.Revision, claims [
 
 // NotEmpty returns an ErrNotEmpty that names the objects in the way.
 func NotEmpty(st objectstore.Store, names []string) error {
-	return fmt.Errorf("%s: %w: %s: a cluster that begins with a history needs a bucket or key prefix (storage.key_prefix) of its own",
+	return fmt.Errorf("%s: %w: %s: a new cluster needs a bucket or key prefix (storage.key_prefix) of its own",
 		st, ErrNotEmpty, strings.Join(names, ", "))
 }

@@ -12,7 +12,7 @@ import (
 
 // Vacancy describes a bucket without a cluster.
 type Vacancy struct {
-	Filled  bool     // it has only the snapshot of a restore, a rescue or an import
+	Filled  bool     // it has only the snapshot of an init, a restore, a rescue or an import
 	Unused  bool     // it has no history and no registration
 	Waiting []string // the registered nodes, if none of them has a history
 	Copy    *Copy    // nil unless it is known to be a copy

@@ -23,19 +23,19 @@ func bucketFindings(s *Observation) []Finding {
 	case err == nil:
 		return nil
 	case s.Filled && len(s.Waiting) == 0:
-		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has initialized it.", s.View.Store),
+		return []Finding{trouble(fmt.Sprintf("%s was filled by `netsyctl init`, a restore or an import, and no elector has run there yet.", s.View.Store),
 			"Start the nodes there, with their old data directories moved aside, and any separate electors.")}
 	case NotBegun(err) && len(s.Waiting) > 0:
 		return []Finding{trouble(fmt.Sprintf("The cluster hasn't begun: no elector is running, and %s %s waiting for one.",
 			strings.Join(s.Waiting, ", "), text.IsAre(len(s.Waiting))), "Start an elector on this bucket. If one is running, its `/readyz` reports why it is blocked.").
 			withFix(advice.Command{"netsy-elector", "--bucket", s.URL}, "").blames(OnElection)}
 	case NotBegun(err) && s.Unused: // running nodes would have registered again, so there are none to rebuild it from
-		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json` and no node: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
-			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
-				"run the old nodes with their data directories, and then this command again.")}
+		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json` and no node: no cluster was created in %s, or the bucket was emptied.", s.View.Store),
+			"Check `--bucket` or `storage` in the cluster file. If the bucket was emptied, run the old nodes with their data directories, "+
+				"and then this command again. Only for a new, empty cluster, run `netsyctl init`.")}
 	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
-		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
-			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
+		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no cluster has begun in %s, or the bucket was emptied.", s.View.Store),
+			"Check `--bucket` or `storage` in the cluster file. If the bucket was emptied, "+
 				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(advice.Netsyctl("cluster", "recover", "--from-nodes"), "")}
 	case NotBegun(err):
 		return []Finding{trouble("The cluster hasn't begun: there is no `cluster.json`.",

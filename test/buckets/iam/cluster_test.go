@@ -25,6 +25,7 @@ func newSite(t *testing.T, storage func(role, prefix string) map[string]any) *si
 	t.Helper()
 	return &site{t: t, storage: storage, Cluster: cluster.New(t, cluster.InDirectory(), cluster.WithCA(),
 		cluster.FastFailover(), cluster.EtcdAPI(),
+		cluster.Env("NETSY_INITIAL_CLUSTER_STATE", "new"), // except in TestInit
 		cluster.Set("compaction_interval", "1s"),
 		cluster.Set("elector.deregistration_timeout", "2s"),
 		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1),

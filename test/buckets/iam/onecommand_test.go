@@ -89,7 +89,7 @@ func runOneCommand(t *testing.T, g *gate, scheme string, grants []Grant) {
 	node := c.Node("node-1")
 	url := scheme + "://" + bucketName + "/" + keyPrefix + "?endpoint=" + g.front(oneCommand, keyPrefix, grants)
 	for range 2 {
-		node.Start("--bucket", url)
+		node.Start("--bucket", url, "--initial-cluster-state=new")
 		c.write(c.AwaitReady(), 2)
 		node.Stop()
 	}

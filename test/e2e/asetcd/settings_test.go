@@ -19,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -63,6 +64,7 @@ func TestRaisedLimits(t *testing.T) {
 // alone. Only the addresses and the directory are the test's.
 func chartMembers(t *testing.T, release string, extra ...string) (members []*member) {
 	bucket := cluster.Directory(t)
+	must(t, newbucket.Init(t.Context(), bucket.Open(), nil, newbucket.Quiet{}))
 	var initial []string
 	for i := range 3 {
 		members = append(members, newMember(t, fmt.Sprintf("%s-etcd-%d", release, i), bucket.URL()))

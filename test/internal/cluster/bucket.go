@@ -165,6 +165,8 @@ func (b *Bucket) SetFault(f Fault) {
 	}
 }
 
+func (b *Bucket) isDirectory() bool { return b.store == nil }
+
 func (b *Bucket) needServer() {
 	b.t.Helper()
 	if b.Server == nil {

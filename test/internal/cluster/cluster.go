@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -58,6 +59,7 @@ type Cluster struct {
 	lost    map[Disk]bool // by [Member.Wipe]
 	files   int           // numbers the logs and cluster files
 
+	initOnce    sync.Once
 	diskLibrary string // compiled by [Member.AllowDiskFaults]
 }
 

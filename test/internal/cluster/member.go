@@ -9,6 +9,9 @@ import (
 	"syscall"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -100,11 +103,29 @@ func (m *Member) Start(args ...string) *Member {
 	if m.Running() {
 		m.c.t.Fatalf("%s is running already", m.Name)
 	}
+	m.c.initOnce.Do(m.initCluster)
 	m.Proc, m.up, m.paused = m.launch(args), true, false
 	if m.c.Network != nil {
 		m.c.Network.register(m.Proc, m)
 	}
 	return m
+}
+
+// initCluster does what netsyctl init does, if the member needs that. It passes by the bucket's faults.
+func (m *Member) initCluster() {
+	c := m.c
+	c.t.Helper()
+	isOlderVersion := m.Binary != tools.Path(c.t, m.Program)
+	if c.opts.withoutInit || c.Bucket.isDirectory() || isOlderVersion {
+		return
+	}
+	if state := bucket.Inspect(c.t.Context(), c.Bucket.Open()); state.Kind() != bucket.Empty {
+		must(c.t, state.Err())
+		return
+	}
+	master, err := keyring.ParseMaster(c.Key)
+	must(c.t, err)
+	must(c.t, newbucket.Init(c.t.Context(), c.Bucket.Open(), master, newbucket.Quiet{}))
 }
 
 // Run starts the member, waits for it to exit, and returns its status. Its output is in m.Out.

@@ -19,6 +19,7 @@ type options struct {
 	encrypted                   bool
 	local                       bool
 	inDirectory                 bool
+	withoutInit                 bool
 	unverified                  bool
 	certValidity                time.Duration
 }
@@ -95,3 +96,6 @@ func Encrypted() Option { return func(o *options) { o.encrypted = true } }
 
 // Unverified skips the final verification of the bucket, for tests that damage or remove it.
 func Unverified() Option { return func(o *options) { o.unverified = true } }
+
+// WithoutInit leaves an empty bucket empty. Otherwise the first start of a member creates a cluster there.
+func WithoutInit() Option { return func(o *options) { o.withoutInit = true } }
