@@ -3,12 +3,8 @@
 
 # The bucket, as netsy-node --bucket takes it: s3://name/prefix?region=eu-central-1, gs://name/prefix or
 # azblob://container/prefix. Unless tls names certificates, the pods then need none: they trust each other
-# through the bucket (docs/security.md).
+# through the bucket (docs/security.md). They wait until you have created the cluster there, with netsyctl init.
 bucket: ""
-
-# new, or existing: electors, and nodes without data, then refuse an empty bucket, such as a mistyped one.
-# Set it if the bucket holds an import, a restore or a followed etcd, or once the cluster has begun.
-initialClusterState: new
 
 # The fields of the cluster file (docs/configuration.md). Without bucket, cluster_id and storage are required.
 # Omitted fields have Netsy's defaults.
@@ -130,9 +126,9 @@ nodes:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {memory: 2Gi}
   persistence:
-    # false: emptyDir. A pod that is deleted loses its copy, and reads it from the bucket again. See
-    # docs/kubernetes-deployment.md for what that means when several are lost at once.
-    enabled: false
+    # false: an emptyDir instead of a volume claim. Pods that die together then take their last writes with them,
+    # unless cluster.replication.quorum is 0 (docs/kubernetes-deployment.md).
+    enabled: true
     size: 10Gi
     storageClassName: "" # the cluster's default
     accessModes: [ReadWriteOnce]
@@ -231,7 +227,10 @@ backup:
 service:
   # Routes clients to any ready node. A client that accepts several endpoints should use the pods' names instead.
   type: ClusterIP # or NodePort, LoadBalancer
-  # Also serve clients at port 2379, without TLS. Until etcd's Auth is on, anyone who can connect has full access.
+  # A Secret with tls.crt and tls.key, for serving clients at port 2379, and ca.crt. Each client needs a certificate
+  # from that CA.
+  tlsSecret: ""
+  # Serve port 2379 without TLS instead. Whoever can connect has full access, so this needs networkPolicy.enabled.
   plainText: false
   annotations: {}
 

@@ -49,3 +49,29 @@ func TestBucketWithCA(t *testing.T) {
 		}
 	}
 }
+
+// Port 2379 is open to other pods only with client certificates, or behind a NetworkPolicy.
+func TestClientsAreInvited(t *testing.T) {
+	const policy = `networkPolicy: {enabled: true, clients: [{podSelector: {}}]}`
+	for settings, c := range map[string]struct{ listens, refusal string }{
+		`{service: {tlsSecret: s}}`:                                  {listens: "https://:2379"},
+		`{service: {tlsSecret: s}, ` + policy + `}`:                  {listens: "https://:2379"},
+		`{service: {plainText: true}, ` + policy + `}`:               {listens: "http://:2379"},
+		`{service: {plainText: true}}`:                               {refusal: "networkPolicy.enabled"},
+		`{service: {plainText: true, tlsSecret: s}, ` + policy + `}`: {refusal: "set one"},
+	} {
+		vals := values(t, chartDir+"/ci/s3-irsa.yaml", `{networkPolicy: {enabled: false}}`, settings)
+		if c.refusal != "" {
+			if _, err := render(t, release, vals); err == nil || !strings.Contains(err.Error(), c.refusal) {
+				t.Errorf("%s: got %v, want a refusal that says %q", settings, err, c.refusal)
+			}
+			continue
+		}
+		objs := mustRender(t, vals)
+		env := inSandbox(t, objs, "prod-netsy-0", objs.pods()["node"].Spec).env
+		needsCertificate := env["NETSY_CLIENT_CERT_AUTH"] == "true" && env["NETSY_TRUSTED_CA_FILE"] != ""
+		if env["NETSY_LISTEN_CLIENT_URLS"] != c.listens || needsCertificate != strings.HasPrefix(c.listens, "https") {
+			t.Errorf("%s: the node has the variables %v", settings, env)
+		}
+	}
+}

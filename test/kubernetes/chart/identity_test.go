@@ -151,19 +151,15 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
-// TestInitialClusterState checks that each pod that can begin a cluster gets the guard, if it is asked for.
-func TestInitialClusterState(t *testing.T) {
-	for over, guarded := range map[string]bool{`{}`: false, `{initialClusterState: existing}`: true} {
-		for component, pod := range mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml", over)).pods() {
-			got := false
-			for _, e := range pod.Spec.Containers[0].Env {
-				got = got || (e.Name == "NETSY_INITIAL_CLUSTER_STATE" && e.Value == "existing")
-			}
-			if want := guarded && component != "compactor"; got != want {
-				t.Errorf("%s: %s has the guard: %v, want %v", over, component, got, want)
+// A pod that could begin a cluster would also do so in a mistyped prefix.
+func TestNoPodCreatesACluster(t *testing.T) {
+	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
+		for component, pod := range objs.pods() {
+			if spec := strings.ToLower(pod.String()); strings.Contains(spec, "initial_cluster_state") || strings.Contains(spec, "initial-cluster-state") {
+				t.Errorf("%s says what to do in an empty bucket", component)
 			}
 		}
-	}
+	})
 }
 
 // TestNoImageYet checks that the warning about the missing image appears only with the default repository.

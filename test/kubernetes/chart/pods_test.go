@@ -285,6 +285,12 @@ func (s *sandbox) environ() (env []string) {
 // CSI driver.
 func (s *sandbox) issue(t *testing.T, ca *identity.CA, spec corev1.PodSpec) {
 	t.Helper()
+	if cert := s.env["NETSY_CERT_FILE"]; cert != "" {
+		pair, err := ca.Issue(identity.IssueRequest{Role: identity.RolePeer, Name: "server", DNS: []string{"localhost"}, Validity: time.Hour})
+		check(t, err)
+		check(t, pair.WriteFiles(cert, s.env["NETSY_KEY_FILE"], true))
+		check(t, os.WriteFile(s.env["NETSY_TRUSTED_CA_FILE"], ca.CertPEM, 0o600))
+	}
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == "tls" })
 	if i < 0 {
 		return // a compactor, or a cluster without a CA
@@ -524,7 +530,7 @@ func TestAutoscalerMayEvict(t *testing.T) {
 		`{nodes: {podAnnotations: {` + annotation + `: netsyctl-tmp}}}`: "node/data",
 	} {
 		blocking := ""
-		for component, pod := range mustRender(t, values(t, chartDir+"/ci/bucket-only.yaml", settings)).pods() {
+		for component, pod := range mustRender(t, values(t, chartDir+"/ci/bucket-only.yaml", `{nodes: {persistence: {enabled: false}}}`, settings)).pods() {
 			for _, v := range pod.Spec.Volumes {
 				if v.EmptyDir != nil && !slices.Contains(strings.Split(pod.Annotations[annotation], ","), v.Name) {
 					blocking += component + "/" + v.Name
@@ -632,16 +638,17 @@ func (l labelSet) Has(k string) bool              { _, ok := l[k]; return ok }
 func (l labelSet) Get(k string) string            { return l[k] }
 func (l labelSet) Lookup(k string) (string, bool) { v, ok := l[k]; return v, ok }
 
-// TestDisks checks that nodes use an emptyDir, or a claim that is deleted with its node.
+// TestDisks checks that by default a node's data outlives its pod, a scale-down and the release.
 func TestDisks(t *testing.T) {
-	for file, claimed := range map[string]bool{"s3-irsa": false, "s3-compatible": true} {
-		sts := get[appsv1.StatefulSet](t, mustRender(t, values(t, chartDir+"/ci/"+file+".yaml")), "StatefulSet/prod-netsy")
+	for settings, claimed := range map[string]bool{`{}`: true, `{nodes: {persistence: {enabled: false}}}`: false} {
+		sts := get[appsv1.StatefulSet](t, mustRender(t, values(t, chartDir+"/ci/bucket-only.yaml", settings)), "StatefulSet/prod-netsy")
 		i := slices.IndexFunc(sts.Spec.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == "data" })
 		if claimed != (i < 0) || claimed != (len(sts.Spec.VolumeClaimTemplates) == 1) {
-			t.Errorf("%s: data is a claim: %v", file, i < 0)
+			t.Errorf("%s: data is a claim: %v", settings, i < 0)
 		}
-		if p := sts.Spec.PersistentVolumeClaimRetentionPolicy; claimed && (p == nil || p.WhenScaled != appsv1.DeletePersistentVolumeClaimRetentionPolicyType || p.WhenDeleted != appsv1.RetainPersistentVolumeClaimRetentionPolicyType) {
-			t.Errorf("%s: claims: %+v", file, p)
+		const retain = appsv1.RetainPersistentVolumeClaimRetentionPolicyType
+		if p := sts.Spec.PersistentVolumeClaimRetentionPolicy; claimed && (p == nil || p.WhenScaled != retain || p.WhenDeleted != retain) {
+			t.Errorf("%s: claims: %+v", settings, p)
 		}
 	}
 }

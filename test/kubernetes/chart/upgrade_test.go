@@ -40,7 +40,7 @@ current-context: c
 	}
 	const get = "kubectl -n storage get statefulset prod-netsy -o jsonpath="
 	for _, step := range [][2]string{
-		{shown("helm install"), ""},
+		{shown("helm install") + " --set nodes.persistence.enabled=false", "netsyctl init"},
 		{shown("helm upgrade .*v1.2.4"), ""},
 		{"! " + shown("helm upgrade .*persistence"), "--cascade=orphan"},
 		{shown("kubectl .*--cascade=orphan") + " --wait=false", ""},

@@ -1,6 +1,6 @@
-# The minimum: a bucket, accessed with the machines' identity. There is no CA and no cluster file.
+# A bucket, accessed with the machines' identity. The pods need no CA and no cluster file.
 bucket: s3://my-netsy-bucket/prod?region=eu-central-1
 
-# Optional: lets other pods connect, in plain text.
+# Optional: lets clients with a certificate connect.
 service:
-  plainText: true
+  tlsSecret: netsy-clients-tls

@@ -21,6 +21,24 @@ no dots, single hyphens. A name is never cut short: two releases could end up wi
 {{- if or (not .Values.bucket) (ne .Values.tls.source "secret") .Values.tls.nodesSecret -}}true{{- end -}}
 {{- end -}}
 
+{{/* The scheme of port 2379, or nothing if it is closed to other pods. */}}
+{{- define "netsy.listenerScheme" -}}
+{{- if and .Values.service.plainText .Values.service.tlsSecret -}}
+  {{- fail "service.plainText and service.tlsSecret both describe port 2379: set one" -}}
+{{- else if and .Values.service.plainText (not .Values.networkPolicy.enabled) -}}
+  {{- fail "service.plainText would let every pod read and change all data. Set service.tlsSecret instead, or set networkPolicy.enabled and name the clients in networkPolicy.clients" -}}
+{{- else if .Values.service.plainText -}}
+http
+{{- else if .Values.service.tlsSecret -}}
+https
+{{- end -}}
+{{- end -}}
+
+{{/* The name of port 2379. */}}
+{{- define "netsy.listenerPort" -}}
+{{ ternary "plain" "etcd" .Values.service.plainText }}
+{{- end -}}
+
 {{- define "netsy.clusterID" -}}
 {{ default "netsy" .Values.cluster.cluster_id }}
 {{- end -}}
@@ -188,10 +206,6 @@ securityContext:
   value: {{ .root.Values.log.level }}
 - name: NETSY_LOG_FORMAT
   value: {{ .root.Values.log.format }}
-{{- if and (eq (.root.Values.initialClusterState | default "new") "existing") (has .component (list "node" "elector")) }}
-- name: NETSY_INITIAL_CLUSTER_STATE
-  value: existing
-{{- end }}
 {{- if .root.Values.credentials.s3Secret }}
 - name: NETSY_CREDENTIALS_DIR
   value: /etc/netsy/credentials

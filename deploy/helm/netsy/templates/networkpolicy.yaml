@@ -25,8 +25,8 @@ spec:
     {{- with .Values.networkPolicy.clients }}
     - ports:
         - {port: client}
-        {{- if $.Values.service.plainText }}
-        - {port: plain}
+        {{- if include "netsy.listenerScheme" $ }}
+        - {port: {{ include "netsy.listenerPort" $ }}}
         {{- end }}
       from: {{- toYaml . | nindent 8 }}
     {{- end }}

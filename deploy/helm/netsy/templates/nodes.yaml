@@ -2,7 +2,7 @@
 {{- $name := include "netsy.fullname" . -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
   {{- if and $.Values.nodes.persistence.enabled (not .spec.volumeClaimTemplates) -}}
-    {{- fail (printf "Kubernetes can't add volume claims to a StatefulSet. Follow \"Disks\" in docs/kubernetes-deployment.md, which begins with: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
+    {{- fail (printf "Kubernetes can't add volume claims to a StatefulSet. To keep its emptyDirs, set nodes.persistence.enabled=false. To switch, follow \"Disks\" in docs/kubernetes-deployment.md, which begins with: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
   {{- end -}}
 {{- end -}}
 {{- $needsTmp := true -}}
@@ -30,8 +30,9 @@ spec:
       {{- include "netsy.selector" . | nindent 6 }}
       app.kubernetes.io/component: node
   {{- if .Values.nodes.persistence.enabled }}
-  # A node that a scale-down removes is deregistered, and can always return with an empty disk.
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  # Kubernetes ignores a node's exit status. After a scale-down during an outage of the bucket, a claim may hold the
+  # only copy of the last writes.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -97,11 +98,21 @@ spec:
             - name: NETSY_WITH_COMPACTOR
               value: "false"
             {{- end }}
-            {{- if .Values.service.plainText }}
+            {{- with include "netsy.listenerScheme" . }}
             - name: NETSY_LISTEN_CLIENT_URLS
-              value: http://:2379
+              value: {{ . }}://:2379
             - name: NETSY_ADVERTISE_CLIENT_URLS
-              value: http://$(NETSY_NODE_ID).{{ include "netsy.nodesDomain" . }}:2379
+              value: {{ . }}://$(NETSY_NODE_ID).{{ include "netsy.nodesDomain" $ }}:2379
+            {{- end }}
+            {{- if .Values.service.tlsSecret }}
+            - name: NETSY_CERT_FILE
+              value: /etc/netsy/listener/tls.crt
+            - name: NETSY_KEY_FILE
+              value: /etc/netsy/listener/tls.key
+            - name: NETSY_TRUSTED_CA_FILE
+              value: /etc/netsy/listener/ca.crt
+            - name: NETSY_CLIENT_CERT_AUTH
+              value: "true"
             {{- end }}
             {{- if not (kindIs "invalid" .Values.nodes.valueCacheMB) }}
             - name: NETSY_VALUE_CACHE_MB
@@ -112,8 +123,8 @@ spec:
             {{- include "netsy.env" $args | nindent 12 }}
           ports:
             - {name: client, containerPort: 2378}
-            {{- if .Values.service.plainText }}
-            - {name: plain, containerPort: 2379}
+            {{- if include "netsy.listenerScheme" . }}
+            - {name: {{ include "netsy.listenerPort" . }}, containerPort: 2379}
             {{- end }}
             - {name: peer, containerPort: 2381}
             {{- if .Values.nodes.withElector }}
@@ -130,6 +141,11 @@ spec:
             {{- if include "netsy.hasCA" . }}
             - name: tls
               mountPath: /etc/netsy/tls
+              readOnly: true
+            {{- end }}
+            {{- if .Values.service.tlsSecret }}
+            - name: listener
+              mountPath: /etc/netsy/listener
               readOnly: true
             {{- end }}
             - name: data
@@ -149,6 +165,12 @@ spec:
         {{- $svc := printf "%s.%s.svc" (include "netsy.fullname" .) .Release.Namespace -}}
         {{- $names := printf "%s,%s,%s.%s,localhost" $dns $svc $svc .Values.clusterDomain -}}
         {{- include "netsy.tlsVolume" (dict "root" . "role" "peer" "identity" "${POD_NAME}" "secret" .Values.tls.nodesSecret "dnsNames" $names) | nindent 8 }}
+        {{- end }}
+        {{- with .Values.service.tlsSecret }}
+        - name: listener
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
         {{- end }}
         {{- if $needsTmp }}
         - name: netsyctl-tmp # without a size limit, at which the kubelet would evict the node

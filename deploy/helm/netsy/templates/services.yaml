@@ -13,8 +13,8 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - {name: client, port: 2378, targetPort: client}
-    {{- if .Values.service.plainText }}
-    - {name: plain, port: 2379, targetPort: plain}
+    {{- if include "netsy.listenerScheme" . }}
+    - {name: {{ include "netsy.listenerPort" . }}, port: 2379, targetPort: {{ include "netsy.listenerPort" . }}}
     {{- end }}
     - {name: peer, port: 2381, targetPort: peer}
 ---
@@ -35,6 +35,6 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - {name: client, port: 2378, targetPort: client}
-    {{- if .Values.service.plainText }}
-    - {name: plain, port: 2379, targetPort: plain}
+    {{- if include "netsy.listenerScheme" . }}
+    - {name: {{ include "netsy.listenerPort" . }}, port: 2379, targetPort: {{ include "netsy.listenerPort" . }}}
     {{- end }}

@@ -6,17 +6,25 @@ life() {
   cd "$ns"
   documented 'create namespace'
   kubectl label namespace "$ns" pod-security.kubernetes.io/enforce=restricted
-  documented 'create secret'
-  write_values "$2"
+  test_bucket="s|s3://my-netsy-bucket[^ ']*|s3://my-bucket/$ns?endpoint=$AWS_ENDPOINT_URL\&region=$AWS_REGION|"
+  for step in 'generic netsy-s3' 'encryption generate' 'cert ca' 'cert node' 'cert client' 'generic netsy-key' 'generic netsy-clients-tls' \
+    'netsyctl init'; do
+    documented "$step"
+  done
 
+  # The release's page served plain text from emptyDirs.
+  write_values "$2"
+  sed -i 's/tlsSecret: .*/plainText: true/' my-values.yaml
   ln -s "$RELEASED_SOURCE/deploy" deploy
-  install_chart
+  documented 'helm install'
+  connect_with --endpoints "$(service_address):2379"
   touch acknowledged
   keep_writing &
   check 3 'the installation'
 
   ln -sfn "$SOURCE/deploy" deploy
-  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values'
+  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values' \
+    --set networkPolicy.enabled=true --set nodes.persistence.enabled=false # the changelog's steps
   check 3 'the upgrade'
   [ "$(k get pods prod-netsy-{0,1,2} -o jsonpath='{..containers[0].image}' | grep -o v1.2.4 | wc -l)" = 3 ]
 
@@ -36,9 +44,19 @@ life() {
   await has_compacted
   helm uninstall prod --namespace "$ns"
   await is_empty
-  install_chart --set image.tag=v1.2.4
+  write_values "$2"
+  add_volumes
+  documented 'helm install' --set image.tag=v1.2.4
+  echo "$(service_address) prod-netsy.$ns.svc" >> /etc/hosts
+  stranger=(--endpoints "https://prod-netsy.$ns.svc:2379" --cacert certs/ca.crt)
+  connect_with "${stranger[@]}" --cert certs/client-app.crt --key certs/client-app.key
   check 3 'the reinstallation'
+  if etcdctl "${stranger[@]}" get w-1; then false; fi
+  { netsyctl du --bucket "s3://my-bucket/$ns" 2>&1 || :; } | grep 'master key'
   k logs prod-netsy-0 | grep -c snapshot_loaded # only the CronJob writes snapshots
+
+  k delete pods -l app.kubernetes.io/component=node --force --grace-period=0
+  check 3 'the death of all nodes'
   kill $!
   trap - EXIT
 }

@@ -6,14 +6,13 @@ k() { kubectl -n "$ns" "$@"; }
 documented() {
   local command
   command=$(sed -e :join -e '/\\$/ {N; s/\\\n//; b join}' "$page" | sed -n 's/^ *\$ //p' | grep -F "$1" |
-    sed -n "s/ storage/ $ns/; s/ID=…/ID=test-key/; s/KEY=…/KEY=test-secret/; 1p")
-  $command "${@:2}" > /dev/null
+    sed -n "s/\([ .]\)storage/\1$ns/g; s/ID=…/ID=test-key/; s/KEY=…/KEY=test-secret/; $test_bucket; 1p")
+  eval "$command" '"${@:2}"' > /dev/null
 }
 
 # write_values WITH_ELECTOR adds to the page's values. A snapshot is due within a minute.
 write_values() {
-  sed -n '/^   bucket: /,/```/ {/```/d; s/^   //p}' "$page" |
-    sed "s|s3://.*|s3://my-bucket/$ns?endpoint=$AWS_ENDPOINT_URL\&region=$AWS_REGION|" > my-values.yaml
+  sed -n '/^   bucket: /,/```/ {/```/d; s/^   //p}' "$page" | sed "$test_bucket" > my-values.yaml
   cat >> my-values.yaml << END
 nodes: {withElector: $1}
 compactor: {schedule: "* * * * *"}
@@ -21,14 +20,34 @@ cluster: {snapshot: {threshold_age_minutes: 1}}
 END
 }
 
-# install_chart [ARGUMENT...] also tells the writer the Service's address.
-install_chart() {
-  documented 'helm install' "$@"
-  k get service prod-netsy -o jsonpath='{.spec.clusterIP}:2379' > endpoint.new
-  mv endpoint.new endpoint
+# add_volumes stands in for a StorageClass: it gives each node's claim a directory on one machine.
+add_volumes() {
+  local i
+  for i in 0 1 2; do
+    on "cp-$((i + 1))" "mkdir -p /var/lib/volumes/$ns"
+    kubectl create -f - << END
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: $ns-$i}
+spec:
+  accessModes: [ReadWriteOnce]
+  capacity: {storage: 10Gi}
+  claimRef: {namespace: $ns, name: data-prod-netsy-$i}
+  local: {path: /var/lib/volumes/$ns}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [cp-$((i + 1))]}]}]}}
+END
+  done
 }
 
-client() { etcdctl --endpoints "$(< endpoint)" --write-out json "$@"; }
+service_address() { k get service prod-netsy -o jsonpath='{.spec.clusterIP}'; }
+
+# connect_with FLAG... tells the writer how to reach the Service.
+connect_with() {
+  echo "$*" > connection.new
+  mv connection.new connection
+}
+
+client() { etcdctl $(< connection) --write-out json "$@"; }
 
 # keep_writing puts each key once, and notes those that were acknowledged, with their revisions.
 keep_writing() {
