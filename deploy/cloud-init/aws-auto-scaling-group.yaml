@@ -4,6 +4,7 @@
 # The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/iam.md), and
 # autoscaling:CompleteLifecycleAction and RecordLifecycleActionHeartbeat on the group.
 # Open TCP ports 2381 and 8443 among the machines.
+# The nodes wait until you have created the cluster, once, with netsyctl init.
 #
 # The group checks /keepz through a target group. AWS checks a target group only while a listener uses it, so give it a
 # listener on an internal Network Load Balancer, and open port 8080 to that load balancer:

@@ -3,6 +3,7 @@
 # in each of three zones. docs/vms.md explains it. Replace my-*, europe-west3, and the group's name netsy-prod.
 # The image needs cloud-init (Ubuntu's have it) and gcloud. The service account needs the bucket (docs/iam.md), and the
 # template the scope cloud-platform. Open TCP ports 2381 and 8443 among the machines.
+# The nodes wait until you have created the cluster, once, with netsyctl init.
 #
 # The group replaces machines that fail /keepz. Open port 8080 to Google's probes, 35.191.0.0/16 and 130.211.0.0/22,
 # first: a machine that they can't reach is replaced, too.

@@ -2,6 +2,10 @@
 #
 #   docker compose -f deploy/compose/compose.yaml up --build
 #
+# The first time, create the cluster in another terminal:
+#
+#   docker compose -f deploy/compose/compose.yaml exec compactor netsyctl init
+#
 # Once a node logs that it is the active Primary, run on the host:
 #
 #   docker compose -f deploy/compose/compose.yaml cp init:/certs ./certs

@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"sync/atomic"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // These files point the unchanged user data at the test's servers.
@@ -64,6 +66,8 @@ func bootOnAWS(t *testing.T, prepare string) (*machine, *mockAWS) {
 		mv *.deb /srv/objects/my-packages/netsy_1.0.0-1_amd64.deb
 		mv aws-auto-scaling-group.yaml /var/lib/cloud/seed/nocloud/user-data
 		rm /etc/cloud/cloud-init.disabled`)
+	run(t, ".", "cp", tools.Path(t, "netsyctl"), filepath.Join(m.root, "root"))
+	m.sh(t, "set -a\n"+credentials+"/root/netsyctl init --bucket 's3://my-netsy-bucket/prod?endpoint=http://127.0.0.1:7070&region="+region+"'")
 	m.sh(t, prepare)
 	var aws *mockAWS
 	m.onBoot = func() { aws = startMockAWS(t, m) }

@@ -70,7 +70,7 @@ func TestSplitRoles(t *testing.T) {
 		"netsyctl encryption generate /etc/netsy/master.key; systemd-tmpfiles --create netsy.conf\n"+
 		"cat >> /etc/netsy/netsy.env <<'END'\nNETSY_BUCKET=s3://netsy/prod\nNETSY_BACKUP_BUCKET=s3://netsy/copy\n"+
 		"AWS_ENDPOINT_URL=http://127.0.0.1:7070\nNETSY_ENCRYPTION_KEY=/etc/netsy/master.key\nAWS_REGION="+region+"\n"+credentials+"END\n"+
-		"systemctl enable --now netsy-node; ETCDCTL_API=3 etcdctl put color blue; netsyctl config set snapshot.keep_daily=90")
+		"netsyctl init; systemctl enable --now netsy-node; ETCDCTL_API=3 etcdctl put color blue; netsyctl config set snapshot.keep_daily=90")
 
 	const hasData = `[ "$(ETCDCTL_API=3 etcdctl get --print-value-only color)" = blue ]`
 	changeLayout := func(heading string) {

@@ -53,7 +53,6 @@ chmod +x stubs/*
 aws() { stubs/aws --region eu-north-1 "${@/netsy-prod/store-prod}"; }
 
 boot() {
-  account check
   account write-user-data
   PATH=$PWD/stubs:$PATH BOOT_SECONDS=600 timeout --foreground 6m \
     sh -ec '. ./runcmd; sh /usr/local/lib/netsy/lifecycle join' > boot.log 2>&1

@@ -1,4 +1,6 @@
-netsyctl cert node --dns '*.example.com' server
+netsyctl encryption generate master.key
+export NETSY_ENCRYPTION_KEY=$PWD/master.key
+netsyctl cert node --dns '*.example.com' --ip 127.0.0.1 server
 netsyctl cert client --force kube-apiserver > issued
 printed_flags() { sed -n "s/^$1  *//p" issued; }
 step() { echo "$SECONDS s: $*"; }
@@ -12,7 +14,7 @@ dns=$!
 # add N starts a machine with a new name, a new address and an empty disk.
 add() {
   machine "vm-$1" "10.0.0.$1"
-  on "vm-$1" "netsy-node --bucket ./objects --data-dir data-$1 --listen-client-urls http://127.0.0.1:2379,https://10.0.0.$1:2379 \
+  on "vm-$1" "netsy-node --bucket ./objects --data-dir data-$1 --listen-client-urls https://127.0.0.1:2379,https://10.0.0.$1:2379 \
     --cert-file certs/server.crt --key-file certs/server.key --trusted-ca-file certs/ca.crt --client-cert-auth > logs/vm-$1.log 2>&1 &
     echo \$! > vm-$1.pid"
   await curl -f "10.0.0.$1:8080/readyz"
@@ -47,9 +49,14 @@ await etcdctl --endpoints=https://netsy.example.com:2379 $(printed_flags etcdctl
 
 machine dns 10.0.0.51
 machine balancer 10.0.0.52
-on vm-3 "start_apiserver $(< local.flags)"
+on vm-3 "start_apiserver $(< local.flags) $(printed_flags kube-apiserver)"
 for client in dns balancer; do on $client "start_apiserver $(< $client.flags) $(printed_flags kube-apiserver)"; done
 all_write vm-3 balancer dns
+
+step 'nobody gets in without a certificate, or reads the bucket without the key'
+on vm-3 "etcdctl --endpoints=https://127.0.0.1:2379 $(printed_flags etcdctl) get color"
+if on vm-3 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert certs/ca.crt get color'; then false; fi
+{ env -u NETSY_ENCRYPTION_KEY netsyctl du --bucket ./objects 2>&1 || :; } | grep 'master key'
 
 step 'vm-1 loses power'
 remove 1
@@ -66,7 +73,7 @@ for n in 2 3; do
   remove $n
   all_write balancer dns
 done
-on vm-6 "start_apiserver $(< local.flags)"
+on vm-6 "start_apiserver $(< local.flags) $(printed_flags kube-apiserver)"
 all_write vm-6
 kill -KILL "$(pgrep -x kube-apiserver --ns "$(< vm-6.pid)" --nslist net)"
 

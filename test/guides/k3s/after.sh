@@ -1,6 +1,7 @@
 # A stand-in for k3s: the two servers agree on the cluster's keys, and kube-apiserver runs with the flags that k3s gives it.
 config=/etc/rancher/k3s/config.yaml
 await has_voters 2
+is_closed server-1
 on server-1 "k3s-datastore $config" > flags-1 2> logs/k3s-1.log & first=$!
 on server-2 "k3s-datastore $config" > flags-2 2> logs/k3s-2.log
 wait $first

@@ -1,13 +1,24 @@
 # Stand-ins for the package and systemd, which test/guides/machines and test/deploy run.
-mkdir -p /etc/netsy
+mkdir -p /etc/netsy/tls
 apt-get() { :; }
+systemd-tmpfiles() { :; }
 start_netsy() {
-  env $(sed 's|s3://my-bucket/prod|./objects|' /etc/netsy/node.env) netsy-node --data-dir "data-$(uname -n)" "$@" > "logs/netsy-$(uname -n).log" 2>&1 &
+  env $(sed 's|s3://my-bucket/prod|./objects|' /etc/netsy/netsy.env) netsy-node --data-dir "data-$(uname -n)" "$@" > "logs/netsy-$(uname -n).log" 2>&1 &
   await curl -f 127.0.0.1:8080/readyz
 }
 systemctl() { start_netsy; }
 netsyctl() { command netsyctl "${@/#s3:\/\/my-bucket\/prod/./objects}"; }
-export -f apt-get start_netsy systemctl
+export -f apt-get systemd-tmpfiles start_netsy systemctl
 
+
+# is_closed MACHINE: a local process without k3s' certificate gets nothing, nor does a reader of the bucket without the key.
+is_closed() {
+  on "$1" '
+    ask() { curl -fsS -m 5 --cacert certs/ca.crt "$@" -d "{\"key\": \"AA==\"}"; }
+    ask https://127.0.0.1:2379/v3/kv/range --cert certs/client-k3s.crt --key certs/client-k3s.key
+    if ask https://127.0.0.1:2379/v3/kv/range || ask http://127.0.0.1:2379/v3/kv/range; then exit 1; fi'
+  command netsyctl du --bucket ./objects --encryption-key master.key
+  { command netsyctl du --bucket ./objects 2>&1 || :; } | grep 'master key'
+}
 machine server-1 10.0.0.1
 machine server-2 10.0.0.2

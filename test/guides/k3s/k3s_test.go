@@ -5,6 +5,7 @@
 package k3s
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestTwoServers(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
-	o := section(t, "With TLS")
+	o := section(t, "Netsy on other machines")
 	o.Hosts, o.Before = guide.NetsyHosts(), guide.ThreeNodes+"echo 10.0.0.11 netsy.example.com >> /etc/hosts"
 	o.After = "k3s-datastore /etc/rancher/k3s/config.yaml"
 	guide.Run(t, o)
@@ -27,9 +28,16 @@ func TestTLS(t *testing.T) {
 func TestMove(t *testing.T) {
 	o := section(t, "Move an existing cluster", "kine")
 	o.Hidden = "move-hidden.md"
+	o.Env = []string{"TWO_SERVERS=" + installation(t, o.Page)}
 	o.Before += guide.Script(t, "move-before.sh")
 	o.After = "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved"
 	guide.Run(t, o)
+}
+
+// installation returns the page's first two blocks of commands, which create the keys and configure a server.
+func installation(t *testing.T, page string) string {
+	blocks := regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(guide.Script(t, page), 2)
+	return blocks[0][1] + blocks[1][1]
 }
 
 func section(t *testing.T, title string, programs ...string) guide.Options {

@@ -1,5 +1,5 @@
 # A stand-in for k3s: kube-apiserver on kine and SQLite, or on the datastore of k3s' configuration.
-echo NETSY_BUCKET=s3://my-bucket/prod > /etc/netsy/node.env
+eval "$TWO_SERVERS"
 mkdir -p /var/lib/rancher/k3s/server/db
 systemctl() {
   case "$*" in

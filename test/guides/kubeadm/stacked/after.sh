@@ -9,6 +9,11 @@ await kubectl -n kube-system wait --for=condition=Ready --timeout=1s pod/etcd-cp
 kubectl -n kube-system get pods -l component=etcd
 grep -q event=setting_replaced /var/log/pods/kube-system_etcd-cp-1_*/etcd/*.log
 
+
+# A client needs a certificate, and a reader of the bucket the master key.
+if env -u ETCDCTL_CERT -u ETCDCTL_KEY etcdctl --endpoints https://127.0.0.1:2379 get a; then exit 1; fi
+{ netsyctl du --bucket s3://my-bucket/prod 2>&1 || :; } | grep 'master key'
+
 await etcdctl --endpoints https://10.0.0.21:2379,https://10.0.0.22:2379,https://10.0.0.23:2379 move-leader "$(id_of cp-2)"
 for n in 1 2 3; do await write $n "through-cp-$n"; done
 kill -9 "$(cat "$work/cp-2.pid")" # its processes and its file systems end with its first process

@@ -17,7 +17,7 @@ while [ "$(expiry)" = "$before" ]; do etcdctl endpoint health; done
 # Both buckets have the write, which the recovery key alone reads.
 for bucket in s3://my-bucket/prod s3://my-copy/prod; do
   until netsyctl get --bucket $bucket --encryption-key recovery.key color | grep blue; do sleep 1; done
-  NETSY_ENCRYPTION_KEY='' fails netsyctl get --bucket $bucket color
+  fails env -u NETSY_ENCRYPTION_KEY netsyctl get --bucket $bucket color
 done
 
 # The rehearsal.
