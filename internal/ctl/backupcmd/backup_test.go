@@ -1,6 +1,8 @@
 package backupcmd_test
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -45,7 +47,11 @@ func TestBackupsHaveTheLastWrite(t *testing.T) {
 					Pins     []position
 					Warnings []string
 				}
-				(&ctltest.LiveLab{T: t, Flags: flags}).JSON(&got, command, args...)
+				out, _, err := (&ctltest.LiveLab{T: t, Flags: flags}).Try(command, append([]string{"-o", "json"}, args...)...)
+				if err := errors.Join(err, json.Unmarshal([]byte(out), &got)); err != nil {
+					t.Errorf("%s (asks nodes: %t) failed: %v", command, asks, err)
+					return
+				}
 				last := max(got.Revision, got.At.Revision)
 				for _, pin := range got.Pins {
 					last = pin.Revision
