@@ -53,22 +53,36 @@ func (r *resolver) checkBackup() {
 	p.Cluster.Backup.Bucket = p.BackupBucket
 }
 
-// checkDirectories warns about a bucket that is a directory, although it looks like a URL without
-// its scheme, or although the first bucket is remote.
+// checkDirectories refuses a bucket that may have lost its scheme, and warns of a local second bucket for a remote one.
 func (r *resolver) checkDirectories() {
-	const schemes = "a bucket in object storage begins with s3://, gs:// or azblob://"
 	p := r.process
 	if p.Cluster == nil {
 		return
 	}
-	first := p.Cluster.Storage
-	if first.Provider == ProviderFile && bareName.MatchString(p.Bucket) && first.Open().MissingDir() {
-		r.warn(settingOf("bucket").label(), "%s will be a new local directory, %s: %s", p.Bucket, first.BucketName, schemes)
+	if err := CheckScheme(p.Bucket); err != nil {
+		r.add("bucket", "%v", err)
 	}
-	if second, err := ParseBucket(p.Cluster.Backup.Bucket); err == nil && second.Provider == ProviderFile && first.Provider != ProviderFile {
+	second, err := ParseBucket(p.Cluster.Backup.Bucket)
+	if err != nil {
+		return
+	}
+	if err := CheckScheme(p.Cluster.Backup.Bucket); err != nil {
+		r.add("backup-bucket", "%v", err)
+	} else if second.Provider == ProviderFile && p.Cluster.Storage.Provider != ProviderFile {
 		r.warn(settingOf("backup-bucket").label(), "the second bucket is the local directory %s, which is lost with this machine: %s",
 			second.BucketName, schemes)
 	}
+}
+
+const schemes = "a bucket in object storage begins with s3://, gs:// or azblob://"
+
+// CheckScheme refuses a name such as my-bucket/prod, unless it is a directory already. An operator who has forgotten the
+// scheme would otherwise get a new, empty cluster on one machine's disk.
+func CheckScheme(bucketURL string) error {
+	if s, err := ParseBucket(bucketURL); err == nil && bareName.MatchString(bucketURL) && s.Open().MissingDir() {
+		return fmt.Errorf("%s has no scheme: %s, and a new directory with ./ or /", bucketURL, schemes)
+	}
+	return nil
 }
 
 // bareName matches a relative path that doesn't begin with a dot or a tilde.

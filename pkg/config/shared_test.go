@@ -40,12 +40,17 @@ func TestSharedFieldsSurviveGetAndSet(t *testing.T) {
 
 func TestBucketsThatAreDirectoriesByMistake(t *testing.T) {
 	t.Chdir(t.TempDir())
+	if err := os.Mkdir("there", 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct{ bucket, second, want string }{
 		{"$BUCKET", "", "refused"},
 		{"“s3://my-bucket/prod”", "", "refused"},
-		{"my-bucket/prod", "", "warned"},
-		{"s3://my-bucket/prod", "my-copy/prod", "warned"},
-		{"./bucket", "copy", "accepted"},
+		{"my-bucket/prod", "", "refused"},
+		{"there", "", "accepted"},
+		{"s3://my-bucket/prod", "my-copy/prod", "refused"},
+		{"s3://my-bucket/prod", "./my-copy/prod", "warned"},
+		{"./bucket", "./copy", "accepted"},
 		{"s3://my-bucket/prod", "gs://my-copy/prod", "accepted"},
 	} {
 		p, err := Resolve(CompactorProgram, func(flag string) string {

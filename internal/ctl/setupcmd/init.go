@@ -8,6 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/history/newbucket"
+	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Init declares netsyctl init.
@@ -35,6 +36,9 @@ type initResult struct {
 }
 
 func runInit(c *command.Call) (command.Result, error) {
+	if err := config.CheckScheme(c.String("bucket")); err != nil {
+		return nil, command.WrongUse("--bucket: %v", err)
+	}
 	b, err := c.OpenBucketOr(target.Create)
 	if err != nil {
 		return nil, err

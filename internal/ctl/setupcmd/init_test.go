@@ -30,3 +30,13 @@ func TestInit(t *testing.T) {
 		}
 	}
 }
+
+func TestInitWantsAScheme(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, err := ctltest.Run(t, "init", "--bucket", "my-bucket/prod")
+	ctltest.WantExit(t, "a name without a scheme", err, 2, "begins with s3://")
+	if ctltest.Exists("my-bucket") {
+		t.Error("init has created a directory for a name without a scheme")
+	}
+	ctltest.MustRun(t, "init", "--bucket", "./my-bucket/prod")
+}
