@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/text"
@@ -158,6 +159,9 @@ func (c Config) check() error {
 	for _, name := range slices.Sorted(maps.Keys(c.Flags)) {
 		if _, ok := c.fields()[name]; ok {
 			return fmt.Errorf("Config.Flags: %q has a field of its own in Config: set that instead", name)
+		}
+		if flags.Protects(name) && c.Flags[name] == "" {
+			return fmt.Errorf("Config.Flags: %q %s", name, flags.EmptyProtection)
 		}
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("Config.Flags: an embedded member has no setting %q%s", name, text.Hint(name, known))

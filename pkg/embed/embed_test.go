@@ -183,6 +183,7 @@ func TestMistakes(t *testing.T) {
 		"Config.Durability: must be":  func(c *Config) { c.Durability = "disk" },
 		"Config.HistoryRetention: ":   func(c *Config) { c.HistoryRetention = 60 },
 		"Config.Logger are both set":  func(c *Config) { c.Log, c.Logger = os.Stderr, slog.Default() },
+		"is empty":                    func(c *Config) { c.Flags = map[string]string{"encryption-key": ""} },
 		"a field of its own":          func(c *Config) { c.Flags = map[string]string{"node-id": "other"} },
 	} {
 		c := Config{Bucket: first.Bucket, DataDir: t.TempDir(), Name: "second"}
