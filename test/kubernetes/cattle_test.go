@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +69,43 @@ func TestMachinesInARow(t *testing.T) {
 	slices.Sort(stalls)
 	t.Logf("%d machines killed, %d of them Primary and %d leading elector: %d writes acknowledged, %d lost; median stall %v, longest %v",
 		len(stalls), primaries, electors, w.writes(), lost, stalls[len(stalls)/2], slices.Max(stalls))
+}
+
+// TestReplacementWithATypo sets up a cluster as the README does. A replacement with a mistyped prefix must serve nothing
+// at the address that kube-apiserver knows, and one with the right prefix must need no further step.
+func TestReplacementWithATypo(t *testing.T) {
+	onlyOnNetsy(t)
+	last := harness.CleanUpLast(t)
+	netsy := cluster.New(last, cluster.Nodes(3), cluster.WithoutInit())
+	netsy.Ctl("init")
+	netsy.StartAll()
+	netsy.AwaitVoters()
+	store := harness.On(last, netsy)
+	store.Certs = identity.Files{} // plain text
+	c := prepare(t, store, harness.Options{EventTTL: time.Hour, CompactionInterval: harness.DefaultInterval}, explainedOutage...)
+	c.startAPI(t)
+	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
+	w.awaitRecovery(t, "the start")
+
+	old := netsy.Primary()
+	old.Wipe()
+	netsy.Remove(old)
+	next := netsy.Node("replacement")
+	next.PlainAddr = old.PlainAddr
+	next.Start("--bucket", strings.Replace(netsy.Bucket.URL(), "?", "/typo?", 1))
+	next.AwaitHealth("/readyz", "waits for a cluster", func(h proc.Health) bool { return !h.OK && strings.Contains(h.Reason, "netsyctl init") })
+	w.awaitRecovery(t, "a replacement with a mistyped prefix")
+	next.Stop()
+	if page, err := netsy.Bucket.Open().List(t.Context(), "typo/", "", 10); err != nil || len(page.Objects) > 0 {
+		t.Errorf("the mistyped prefix has %v (%v), want nothing", page.Objects, err)
+	}
+
+	next.Start()
+	netsy.AwaitVoters()
+	w.awaitRecovery(t, "a replacement with the right prefix")
+	w.finish(t, 0)
+	c.store = harness.On(last, netsy)
+	c.sameEverywhere(t)
 }
 
 // replace kills a node, deletes its disk, and starts a new node. The new node takes over the address for clients, as
