@@ -72,22 +72,20 @@ tests:
               summary: 'Netsy is rejecting writes'
               description: 'Netsy prod (storage/prod-netsy): the Primary is rejecting 1.0 writes per second (quota). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
-  - name: 'one of two tenants is near its quota'
+  - name: 'a tenant is near its quota'
     interval: 1m
     input_series:
-      - {series: 'netsy_primary_tenant_quota_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", role="a"}', values: '1000x40'}
-      - {series: 'netsy_primary_tenant_quota_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", role="b"}', values: '1000x40'}
-      - {series: 'netsy_primary_tenant_in_use_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", role="a"}', values: '800x40'}
-      - {series: 'netsy_primary_tenant_in_use_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", role="b"}', values: '800x10 900x30'}
+      - {series: 'netsy_primary_tenant_quota_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1000x40'}
+      - {series: 'netsy_primary_tenant_in_use_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '800x10 900x30'}
     alert_rule_test:
       - {eval_time: 15m, alertname: NetsyTenantQuotaNear, exp_alerts: []}
       - eval_time: 22m
         alertname: NetsyTenantQuotaNear
         exp_alerts:
-          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, role: b, severity: warning}
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'A Netsy tenant is near its quota'
-              description: 'Netsy prod (storage/prod-netsy): role b is using 90% of its quota. Puts from its users are rejected once the quota is reached.'
+              description: 'Netsy prod (storage/prod-netsy): a role is using 90% of its quota. Puts from its users are rejected once the quota is reached. netsyctl cluster quota list names it.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear'
   - name: 'there is no quota'
     interval: 1m

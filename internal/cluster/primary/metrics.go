@@ -155,7 +155,7 @@ type tenantMetrics struct {
 }
 
 var (
-	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "Bytes used by the role that is closest to its size quota. The label is always \"fullest\"; netsyctl cluster quota list has the names.", []string{"role"}, nil)
+	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "Bytes used by the role that is closest to its size quota. The label is always fullest; netsyctl cluster quota list has the names.", []string{"role"}, nil)
 	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "Size quota of that role.", []string{"role"}, nil)
 )
 

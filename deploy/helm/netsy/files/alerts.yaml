@@ -156,12 +156,12 @@ groups:
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of quota_mb is in use. Puts are rejected once the quota is reached.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear
       - alert: NetsyTenantQuotaNear
-        expr: max by (cluster, namespace, job, role) (netsy_primary_tenant_in_use_bytes / netsy_primary_tenant_quota_bytes) > 0.8
+        expr: max by (cluster, namespace, job) (netsy_primary_tenant_in_use_bytes / netsy_primary_tenant_quota_bytes) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A Netsy tenant is near its quota
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): role {{ $labels.role }} is using {{ $value | humanizePercentage }} of its quota. Puts from its users are rejected once the quota is reached.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): a role is using {{ $value | humanizePercentage }} of its quota. Puts from its users are rejected once the quota is reached. netsyctl cluster quota list names it.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear
       - alert: NetsyDurabilityDegraded
         expr: |-
