@@ -7,7 +7,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 module=github.com/netsy-io/netsy
 released=(b69de550db27ec7cf02a6f0b4e511f59b40d9d74 a438b3d654adee0abe5c4779582fa66624e6b160 d3e319c45062099c7910acd942d74e5d485ed27b
   7a3d47437b8b0535a520fc8c60f55527a1219520 bd6335c74794cc5379743e8324315d626ebb8644 25c013289d13484725836b04bbca53532e6d76df
-  73ba625b4229b3c112fab561f594e5119dc18e06 7193a107bc53259bcfc364b1c2f42b11ae92bcb6 a7efa5c0f609d0d109973270c6ad1d12be5db253)
+  73ba625b4229b3c112fab561f594e5119dc18e06 7193a107bc53259bcfc364b1c2f42b11ae92bcb6 a7efa5c0f609d0d109973270c6ad1d12be5db253
+  b1cd761ce0755ad7e84271a8c8132f91d168c654)
 [ "${1-}" != latest ] || released=("${released[-1]}")
 # These packages and their subpackages are stable. For the others, only the names in testdata/importer are.
 promised='config|datafile|devcluster|embed|etcdsnap|identity|netsypb|objectstore|record'

@@ -43,6 +43,7 @@ const (
 	seventh = "73ba625b"
 	eighth  = "7193a107" // only a followed etcd, because it stores clusters as the seventh does
 	ninth   = "a7efa5c0" // likewise, with more in its follower's report
+	tenth   = "b1cd761c" // the last release whose users have a signing secret
 )
 
 // open starts the current version on the stored cluster, with the release's settings.
@@ -87,6 +88,7 @@ func TestStoredCluster(t *testing.T) {
 		{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false},
 		{fourth, true}, {fourth, false}, {fifth, true}, {fifth, false}, {sixth, true}, {sixth, false},
 		{seventh, true}, {seventh, false},
+		{tenth, true}, {tenth, false},
 	} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
@@ -105,7 +107,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, third, fourth, fifth, sixth, seventh} {
+	for _, release := range []string{first, second, third, fourth, fifth, sixth, seventh, tenth} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

@@ -27,7 +27,8 @@ const (
 	sixth       version = "25c0132" // the last release whose copiers take no turns
 	seventh     version = "73ba625" // the last release without cutovers and hazards
 	eighth      version = "7193a10" // the last release whose nodes don't stand by
-	latest      version = "a7efa5c" // the latest release
+	ninth       version = "a7efa5c" // the last release whose standby disks lack last_loaded
+	latest      version = "b1cd761" // the latest release
 	beforeUsers version = "49a5230" // the last commit without users and roles
 	now         version = "this version"
 )
@@ -54,13 +55,13 @@ func TestMain(m *testing.M) {
 
 // sinceSixth reports whether v has today's data directory, and keeps the ages of leases.
 func (v version) sinceSixth() bool {
-	return slices.Contains([]version{sixth, seventh, eighth, latest, now}, v)
+	return slices.Contains([]version{sixth, seventh, eighth, ninth, latest, now}, v)
 }
 
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.
 func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
 	t.Parallel()
-	for _, old := range []version{latest, eighth, seventh, sixth, fifth, fourth, third, second, first} {
+	for _, old := range []version{latest, ninth, eighth, seventh, sixth, fifth, fourth, third, second, first} {
 		t.Run(string(old), func(t *testing.T) {
 			t.Parallel()
 			test(t, old)

@@ -12,7 +12,7 @@ import (
 // and once, with encryption, as a scaling group does it.
 func TestOneCommandThereAndBack(t *testing.T) {
 	t.Parallel()
-	for _, old := range []version{latest, eighth, seventh, sixth, fifth, fourth, third} {
+	for _, old := range []version{latest, ninth, eighth, seventh, sixth, fifth, fourth, third} {
 		t.Run(string(old), func(t *testing.T) { oneCommandThereAndBack(t, old) })
 	}
 }
