@@ -35,3 +35,18 @@ func (s *State) DropSecret() []record.Record {
 	c.setHead(head{Enabled: s.head.Enabled, Revision: s.head.Revision, EnabledAt: s.head.Revision})
 	return c.records
 }
+
+// WithoutSecret returns r, or a copy without the signing secret if r holds it. A restored cluster would otherwise accept
+// tokens that anyone with its backup can sign, until its first Primary has removed the secret.
+func WithoutSecret(r *record.Record) *record.Record {
+	if string(r.Key) != record.AuthKey {
+		return r
+	}
+	s := New()
+	if s.Apply(r) != nil || !s.CanSign() { // the node that loads a damaged record reports it
+		return r
+	}
+	cleaned := *r
+	cleaned.Value = s.DropSecret()[0].Value
+	return &cleaned
+}
