@@ -395,3 +395,15 @@ func TestMergeEndsAtTheChunkThatWasLastAtItsStart(t *testing.T) {
 	testutil.Equal(t, "the last revision of the history", h.last(), atStart+1)
 	testutil.Equal(t, "the last revision of the snapshot", info.Last.Revision, atStart)
 }
+
+// The chunks that a merge leaves out are not missing, although another process has merged them meanwhile.
+func TestMergeBesideALaterSnapshotFindsNoGap(t *testing.T) {
+	st, h := memstore.New(time.Now), newHistory(1).put("a", "1").put("b", "1")
+	atStart := h.last()
+	plantSnapshot(t, st, 0, h.recs[:len(h.recs)-1])
+	h.put("c", "1").chunks(t, st, 0, 1)
+	plantSnapshot(t, st, 0, h.recs)
+	_, info, err := merged(t, st, MergeOptions{Base: atStart - 1, LastSlot: atStart})
+	testutil.Must(t, err)
+	testutil.Equal(t, "the last revision of the snapshot", info.Last.Revision, atStart)
+}
