@@ -21,7 +21,11 @@ func TestKeysCommands(t *testing.T) {
 	dir, second, keys := t.TempDir(), t.TempDir(), t.TempDir()
 	first, recovery := filepath.Join(keys, "first"), filepath.Join(keys, "recovery")
 	line := func(key, command string, args ...string) []string {
-		return append([]string{"keys", command, "--bucket", dir, "--encryption-key", key}, args...)
+		words := []string{"keys", command, "--bucket", dir}
+		if key != "" {
+			words = append(words, "--encryption-key", key)
+		}
+		return append(words, args...)
 	}
 	says := func(args []string, status int, words string) {
 		t.Helper()

@@ -48,8 +48,8 @@ var table = []row{
 	{names: "initial-cluster", note: "Members find each other in NETSY_BUCKET. A new node waits while named members answer, " +
 		"and its bucket knows none of them."},
 	{names: "initial-cluster-token", note: "A new node with the state new refuses a bucket whose members have another token."},
-	{names: "initial-cluster-state", note: "With existing, a new node refuses an empty bucket. With new, it joins or begins the " +
-		"bucket's cluster."},
+	{names: "initial-cluster-state", note: "With existing, a new node refuses an empty bucket. With new, it joins the bucket's " +
+		"cluster, which netsyctl init creates."},
 	{names: "cert-file key-file trusted-ca-file client-cert-auth? auto-tls? client-crl-file client-cert-allowed-hostname " +
 		"cipher-suites tls-min-version tls-max-version host-whitelist", security: true, apply: same, note: asInEtcd},
 	{names: "cors", security: true, apply: same, note: "As in etcd, but by default no web page may call the node."},

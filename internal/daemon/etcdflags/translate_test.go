@@ -103,10 +103,10 @@ func TestValues(t *testing.T) {
 		{"--log-level=fatal --log-format=json", func(c *Config) any { return c.Process.LogLevel + c.Process.LogFormat }, "errorjson"},
 		{"--force-new-cluster=false --proxy=off ETCD_NAME= ETCD_PORT=tcp://10.0.0.1:2379", func(c *Config) any { return len(c.Notes) }, 0},
 		{"--listen-peer-urls=http://0.0.0.0:7 --initial-advertise-peer-urls=http://etcd:7", peers, "0.0.0.0:7 localhost:7 [http://etcd:7]"},
-		{"NETSY_BUCKET=b --listen-peer-urls=http://0.0.0.0:7 --initial-advertise-peer-urls=http://etcd:7", peers, "0.0.0.0:7 etcd:7 [http://etcd:7]"},
-		{"NETSY_BUCKET=b --listen-peer-urls=http://[192.0.2.1]:7 --initial-advertise-peer-urls=http://nowhere:7",
+		{"NETSY_BUCKET=/b --listen-peer-urls=http://0.0.0.0:7 --initial-advertise-peer-urls=http://etcd:7", peers, "0.0.0.0:7 etcd:7 [http://etcd:7]"},
+		{"NETSY_BUCKET=/b --listen-peer-urls=http://[192.0.2.1]:7 --initial-advertise-peer-urls=http://nowhere:7",
 			func(c *Config) any { return fmt.Sprint(peers(c), " ", c.Process.AdvertiseElection) }, "192.0.2.1:7 192.0.2.1:7 [http://nowhere:7] 192.0.2.1:7"},
-		{"NETSY_BUCKET=b --listen-peer-urls=http://127.0.0.1:7,https://[fd00::1]:7", peers, "[fd00::1]:7 [fd00::1]:7 [https://[fd00::1]:7]"},
+		{"NETSY_BUCKET=/b --listen-peer-urls=http://127.0.0.1:7,https://[fd00::1]:7", peers, "[fd00::1]:7 [fd00::1]:7 [https://[fd00::1]:7]"},
 	} {
 		if got := c.get(accepted(t, c.line)); got != c.want {
 			t.Errorf("%s: %v, want %v", c.line, got, c.want)
@@ -178,7 +178,7 @@ func TestTable(t *testing.T) {
 		}
 		value := strconv.FormatBool(s.harmless != "true")
 		for _, given := range []string{"--" + s.name, variable("ETCD", s.name)} {
-			c, err := translate(t, "NETSY_BUCKET=b "+given+"="+value)
+			c, err := translate(t, "NETSY_BUCKET=/b "+given+"="+value)
 			if s.treatment == refused && (err == nil || !strings.Contains(err.Error(), given+": is refused")) {
 				t.Errorf("%s: %v", given, err)
 			}
