@@ -127,11 +127,12 @@ func BucketDefaults() *Cluster {
 	return c
 }
 
-// explicit returns the SharedFields that a cluster file names.
+// explicit returns the SharedFields that a cluster file sets: those that it names, and those that
+// it changes by implication, as a file without --bucket does with etcd_api.
 func (c *Cluster) explicit(named map[string]int) map[string]string {
-	values := map[string]string{}
+	values, defaults := map[string]string{}, BucketDefaults()
 	for _, path := range SharedFields() {
-		if _, ok := named[path]; ok {
+		if _, ok := named[path]; ok || c.Get(path) != defaults.Get(path) {
 			values[path] = c.Get(path)
 		}
 	}

@@ -28,6 +28,22 @@ func TestFileSettings(t *testing.T) {
 	}
 }
 
+// Without --bucket, a file has another default profile. A machine that has no file must learn it from the bucket.
+func TestFullFileSetsItsProfile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "cluster.jsonc")
+	content := `{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": "/bucket"}}`
+	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p, err := Resolve(CompactorProgram, func(flag string) string { return map[string]string{"config": file}[flag] })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := map[string]string{"etcd_api": APIKubernetes}; !maps.Equal(p.FileSettings, want) {
+		t.Errorf("the file sets %v, want %v", p.FileSettings, want)
+	}
+}
+
 func TestSharedFieldsSurviveGetAndSet(t *testing.T) {
 	want := Defaults()
 	got := *want
