@@ -158,3 +158,34 @@ func TestOperatorStatesWhetherAnImportIsAMove(t *testing.T) {
 		}
 	}
 }
+
+// Between two files of a cluster, a StatefulSet has replaced its Pod, a deletion has gone on, and a node port has passed to another Service.
+func TestRepeatedMoveEqualsTheNewerFile(t *testing.T) {
+	file := func(pod, job, service string) (recs []record.Record) {
+		for i, o := range []struct{ key, metadata, rest string }{
+			{"namespaces/n", `"uid": "n"`, ""},
+			{"pods/n/web-0", `"uid": "` + pod + `"`, ""},
+			{"jobs/n/job", `"uid": "job", "deletionTimestamp": "2024-01-01T00:00:00Z", "finalizers": ["` + job + `"]`, ""},
+			{"services/specs/n/" + service, `"uid": "` + service + `"`, `, "spec": {"ports": [{"nodePort": 30080}]}`},
+		} {
+			value := `{"apiVersion": "v1", "kind": "Any", "metadata": {` + o.metadata + `}` + o.rest + `}`
+			recs = append(recs, record.Record{Revision: record.Revision(i + 1), Key: []byte("/t/" + o.key), Value: []byte(value)})
+		}
+		return recs
+	}
+	monday, friday := file("first", "a", "old"), file("second", "b", "new")
+	for o, want := range map[*Options]string{
+		{Overwrite: true, DeleteNew: true}: "create new, overwrite job, overwrite web-0, delete old",
+		{}:                                 "create new, skip job, skip web-0",
+	} {
+		o.Destination = DestinationUnused
+		plan, err := MakePlan(t.Context(), fileOf(t, friday, query.Selection{Prefix: "/t/"}), endOf(monday), *o)
+		testutil.Must(t, err)
+		testutil.Equal(t, "the plan", summary(plan), want)
+	}
+	old, now := factsOf("/t/pods/n/web-0", monday[1].Value, 0), factsOf("/t/pods/n/web-0", friday[1].Value, 0)
+	for stands, want := range map[bool]Action{true: Overwrite, false: ""} {
+		got, _ := decideTakeBack(old, now, stands, true)
+		testutil.Equal(t, fmt.Sprintf("taking back a write that stands (%t)", stands), got, want)
+	}
+}

@@ -97,6 +97,9 @@ func decide(old, now facts, o Options, verbatim bool) (Action, string) {
 	return "", reasonChanged
 }
 
+// plain returns f as for a key outside Kubernetes, so that decide neither tells objects apart nor spares terminating ones.
+func (f facts) plain() facts { return facts{exists: f.exists, leased: f.leased} }
+
 // Steps run in ascending order of level. The gaps between levels leave room for chains of owners.
 const (
 	levelDefinition = iota * 100

@@ -83,5 +83,8 @@ func decideTakeBack(old, now facts, stands, overwrite bool) (Action, string) {
 	if !stands && !overwrite {
 		return "", reasonWrittenSince
 	}
+	if stands { // a move may have written another object than the old one
+		now = now.plain()
+	}
 	return decide(old, now, Options{Overwrite: true, DeleteNew: true}, true)
 }
