@@ -263,11 +263,11 @@ func (b *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
 // firstGapAfter returns the first slot after a revision that the object log lacks, or 0. It skips the chunks that a snapshot
 // covers. They may be all of the cluster's data, and a gap among them is no mismatch, and would hide a later one.
 func (b *bucketMonitor) firstGapAfter(ctx context.Context, checked record.Revision) (record.Revision, error) {
-	snapshots, err := objectlog.ListSnapshots(ctx, b.bucket)
+	covered, err := b.objectLog.NewestSnapshot(ctx)
 	if err != nil {
 		return 0, err
 	}
-	_, err = b.objectLog.Read(ctx, max(checked, objectlog.Newest(snapshots.Files).Revision), func(objectlog.Chunk) error { return nil })
+	_, err = b.objectLog.Read(ctx, max(checked, covered), func(objectlog.Chunk) error { return nil })
 	broken, ok := errors.AsType[*objectlog.ChainError](err)
 	if !ok {
 		return 0, err

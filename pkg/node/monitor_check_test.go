@@ -6,6 +6,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -37,4 +38,20 @@ func TestRestartChecksOnlyTheChunksAfterTheSnapshot(t *testing.T) {
 		}
 		testutil.Equal(t, "the first gap, without "+objectlog.ChunkKey(lost), got, want)
 	}
+}
+
+// A node follows the chain only at its start, so a request that fails once must not hide a gap.
+func TestRestartFindsAGapDespiteAFailedListing(t *testing.T) {
+	bucket := buckettest.New(t)
+	bucket.Seal(1)
+	for range 3 {
+		bucket.Write("key")
+		bucket.Flush()
+	}
+	bucket.Remove(objectlog.ChunkKey(3))
+	store := fault.New(bucket.Store, fault.Once(fault.Ops(objectlog.SnapshotPrefix, "list"), fault.Fail(objectstore.ErrUnavailable)))
+	monitor := bucketMonitor{bucket: store, objectLog: objectlog.New(store, objectlog.Options{})}
+	got, err := monitor.firstGapAfter(t.Context(), 0)
+	testutil.Must(t, err)
+	testutil.Equal(t, "the first gap", got, 3)
 }

@@ -55,6 +55,12 @@ func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision
 	return page, err
 }
 
+// NewestSnapshot returns the revision of the newest snapshot, or 0.
+func (l *Log) NewestSnapshot(ctx context.Context) (record.Revision, error) {
+	snapshots, err := l.snapshots(ctx)
+	return newestUpTo(math.MaxInt64, snapshots), err
+}
+
 // snapshots returns the revisions of all snapshots, in ascending order. A bucket holds only a few.
 func (l *Log) snapshots(ctx context.Context) (revs []record.Revision, err error) {
 	var listed Listing
