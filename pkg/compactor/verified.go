@@ -1,9 +1,8 @@
 package compactor
 
 import (
-	"time"
-
 	"slices"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/record"

@@ -71,6 +71,9 @@ func readEnv(t *testing.T, name string) []setting {
 	return all
 }
 
+// defaultsDir is the units' own variable. An operator names a file by its setting instead, so the files don't offer it.
+const defaultsDir = "NETSY_DEFAULTS_DIR"
+
 // Each file has every variable that its program knows, once, commented out, and no other.
 func TestEnvironmentFiles(t *testing.T) {
 	for _, program := range []string{"node", "elector", "compactor"} {
@@ -86,6 +89,10 @@ func TestEnvironmentFiles(t *testing.T) {
 			t.Errorf("netsy-%s.service reads %v", program, got)
 		}
 		set := unitEnv(u)
+		if set[defaultsDir] != "/etc/netsy" {
+			t.Errorf("netsy-%s.service has %s=%q", program, defaultsDir, set[defaultsDir])
+		}
+		delete(set, defaultsDir)
 		seen := map[string]bool{}
 		for _, s := range readEnv(t, "../../../systemd/"+program+".env") {
 			def, isKnown := known[s.name]
