@@ -32,7 +32,17 @@ type (
 	}
 )
 
-var errNoClientSocket = errors.New("no process on this machine has its socket open")
+const (
+	// loopbackDevice is the index of lo in every network namespace.
+	loopbackDevice = 1
+	// nobody is the kernel's answer for each account that has no id in this process's user namespace.
+	nobody = 65534
+)
+
+var (
+	errNoClientSocket = errors.New("no process on this machine has its socket open")
+	errNobody         = errors.New("it is nobody, or outside the node's user namespace")
+)
 
 // clientAccount asks the kernel who owns the other end of a TCP connection over IPv4.
 func clientAccount(conn net.Conn) (uid int, err error) {
@@ -43,6 +53,7 @@ func clientAccount(conn net.Conn) (uid int, err error) {
 	}
 	req := diagRequest{Family: unix.AF_INET, Protocol: unix.IPPROTO_TCP, States: ^uint32(0)}
 	req.Header = unix.NlMsghdr{Len: uint32(binary.Size(req)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
+	req.ID.Interface = loopbackDevice                 // finds a socket whether or not it is bound to the device
 	req.ID.Cookie = [2]uint32{^uint32(0), ^uint32(0)} // any
 	binary.BigEndian.PutUint16(req.ID.SourcePort[:], client.Port())
 	binary.BigEndian.PutUint16(req.ID.DestinationPort[:], server.Port())
@@ -56,6 +67,9 @@ func clientAccount(conn net.Conn) (uid int, err error) {
 	// there is no such connection, the kernel answers with a socket that listens on the client's port.
 	if answer.Inode == 0 || answer.ID.DestinationPort != req.ID.DestinationPort {
 		return 0, errNoClientSocket
+	}
+	if answer.UID == nobody {
+		return 0, errNobody
 	}
 	return int(answer.UID), nil
 }

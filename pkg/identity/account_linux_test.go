@@ -30,6 +30,42 @@ func TestClientAccount(t *testing.T) {
 	}
 }
 
+// accountOf returns the result of clientAccount for a client that has prepared its socket.
+func accountOf(t *testing.T, prepare func(fd int) error) (uid int, err error) {
+	t.Helper()
+	testutil.RealTime(t)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer l.Close()
+	var refused error
+	dialer := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { refused = prepare(int(fd)) })
+	}}
+	client, err := dialer.Dial("tcp", l.Addr().String())
+	testutil.Must(t, err)
+	defer client.Close()
+	if refused != nil {
+		t.Skipf("this account can't prepare the socket: %v", refused)
+	}
+	server, err := l.Accept()
+	testutil.Must(t, err)
+	defer server.Close()
+	return clientAccount(server)
+}
+
+func TestClientBoundToTheLoopbackDevice(t *testing.T) {
+	if uid, err := accountOf(t, func(fd int) error { return syscall.BindToDevice(fd, "lo") }); err != nil || uid != os.Geteuid() {
+		t.Errorf("got %d, %v, want this process's account", uid, err)
+	}
+}
+
+// A node that runs as nobody in a user namespace would otherwise take every outside account for its own.
+func TestNobodyIsNoAccount(t *testing.T) {
+	if uid, err := accountOf(t, func(fd int) error { return syscall.Fchown(fd, 65534, 65534) }); err == nil {
+		t.Errorf("the id of all unknown accounts passes for uid %d", uid)
+	}
+}
+
 func TestListenerForTheOwnAccount(t *testing.T) {
 	s := listenWith(t, Listener{Plain: true, OwnAccount: true}, nil)
 	s.expect(t, nil, "guest:")
