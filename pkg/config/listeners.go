@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -258,8 +259,12 @@ func (r *resolver) checkListeners(bound map[string]string) {
 		r.checkEndpoints(flag, bound)
 	}
 	for i := range listenerSettings {
-		if s := &listenerSettings[i]; s.isSwitch && !slices.Contains(switches, *s.at(r.process)) {
-			r.add(s.flag, "must be one of %v (got %q)", switches, *s.at(r.process))
+		s := &listenerSettings[i]
+		switch value := *s.at(r.process); {
+		case s.isSwitch && !slices.Contains(switches, value):
+			r.add(s.flag, "must be one of %v (got %q)", switches, value)
+		case flags.Protects(s.flag) && value != "" && len(List(value)) == 0: // what is left of "$A,$B"
+			r.add(s.flag, "%s", flags.EmptyProtection)
 		}
 	}
 	r.checkCiphers()
