@@ -8,11 +8,16 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // A quorum uploads a write seconds after it has acknowledged it. Without a certificate, as with read-only credentials,
@@ -64,4 +69,38 @@ func TestBackupsHaveTheLastWrite(t *testing.T) {
 		}
 	}
 	wg.Wait()
+}
+
+// A single node with a loss window uploads a write only towards the end of that window.
+func TestBackupsWaitForALossWindow(t *testing.T) {
+	const window = 10 * time.Minute
+	l := ctltest.NewLab(t)
+	_, err := l.Registry.UpdateCluster(t.Context(), func(c *registry.Cluster) error {
+		alone := registry.Local{Node: c.Primary, Epoch: c.Epoch, Window: window}
+		c.Durability = registry.Durability{Mode: registry.ModeQuorum, Voters: []registry.NodeRef{alone.Node}, Local: &alone}
+		return nil
+	})
+	l.Must(err)
+	history, first := buckettest.New(t), objectlog.ChunkKey(1)
+	history.Seal(l.Cluster().Epoch)
+	history.Flush()
+	_, err = l.Store.Put(t.Context(), first, history.Get(first), objectstore.Always())
+	l.Must(err)
+	written := time.Now()
+	for _, c := range []struct {
+		args []string
+		want time.Duration
+	}{
+		{[]string{"backup", "--into", l.Path("copy")}, window},
+		{[]string{"restore", "--dry-run", "--at", "now"}, window},
+		{[]string{"restore", "--dry-run", "--at", "9m ago"}, time.Minute},
+		{[]string{"restore", "--dry-run", "--at", "11m ago"}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(written.Add(time.Hour)))
+			began := time.Now()
+			ctltest.MustRun(t, append(c.args, "--dir", l.Path("objects"))...)
+			testutil.Equal(t, fmt.Sprint("the wait of ", c.args), time.Since(began).Truncate(time.Minute), c.want)
+		})
+	}
 }

@@ -56,8 +56,10 @@ func AwaitUploads(c *command.Call, st objectstore.Store, clusterID string) Uploa
 // waits only if the target may include those writes, and no node supplies them.
 func AwaitTarget(c *command.Call, st objectstore.Store, clusterID string, to replay.Target) {
 	u, isQuorum := findUploader(c, st, clusterID)
-	isRecent := to.Revision == 0 && (to.Time.IsZero() || time.Since(to.Time) < u.delay+uploadTime)
-	if !isQuorum || !isRecent {
+	if !to.Time.IsZero() && to.Time.Before(u.began) {
+		u.began = to.Time
+	}
+	if !isQuorum || to.Revision != 0 || u.timeLeft() <= 0 {
 		return
 	}
 	if _, err := u.acknowledged(c.Context); err != nil {
@@ -72,7 +74,7 @@ type uploader struct {
 	tail    replay.Tail
 	step    func(format string, args ...any)
 
-	began    time.Time
+	began    time.Time     // later writes need no wait
 	delay    time.Duration // the longest that the Primary holds back a write
 	hasNodes bool          // a node is registered, or the list is unknown
 }
@@ -86,12 +88,15 @@ func findUploader(c *command.Call, st objectstore.Store, clusterID string) (u up
 	}
 	nodes, unreadable, err := registry.New(st, u.cluster.ClusterID).NewNodeList().Refresh(c.Context)
 	u.hasNodes = len(nodes)+len(unreadable) > 0 || err != nil
-	u.tail, u.delay = NodesTail(c, st, clusterID), uploadDelay(c.Context, st)
+	u.tail, u.delay = NodesTail(c, st, clusterID), uploadDelay(c.Context, st, u.cluster.Durability)
 	return u, true
 }
 
-// uploadDelay returns the longest that a Primary holds back a write, by the cluster's recorded settings.
-func uploadDelay(ctx context.Context, st objectstore.Store) time.Duration {
+// uploadDelay returns the longest that a Primary holds back a write: its loss window, or else the recorded setting.
+func uploadDelay(ctx context.Context, st objectstore.Store, d registry.Durability) time.Duration {
+	if l := d.Alone(); l != nil {
+		return l.Window
+	}
 	const path = "replication.chunk_buffer.threshold_age_minutes"
 	cluster := config.Defaults()
 	if doc, err := command.ReadSettings(ctx, st); err == nil {
@@ -114,11 +119,14 @@ func (u *uploader) acknowledged(ctx context.Context) (record.Revision, error) {
 	return last, err
 }
 
+// timeLeft returns the time until a working Primary has uploaded the writes.
+func (u *uploader) timeLeft() time.Duration { return time.Until(u.began.Add(u.delay + uploadTime)) }
+
 // waitBlindly gives a Primary that can't be asked, as with read-only credentials, the time in which it uploads anyway.
 func (u *uploader) waitBlindly(ctx context.Context) {
-	if u.hasNodes {
-		u.step("waiting %v for the last writes to reach the bucket, because no node can be asked", u.delay+uploadTime)
-		_ = wait.For(ctx, time.Until(u.began.Add(u.delay+uploadTime))) // the command's next request reports a cancellation
+	if left := u.timeLeft(); u.hasNodes && left > 0 {
+		u.step("waiting %v for the last writes to reach the bucket, because no node can be asked", left.Round(time.Second))
+		_ = wait.For(ctx, left) // the command's next request reports a cancellation
 	}
 }
 
