@@ -100,7 +100,15 @@ func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
 	args := []string{"--keep-revisions", "--out", filepath.Join(t.TempDir(), "etcd.db")}
 	l.Fails("stop all nodes", "export etcd", args...)
 	testutil.Must(t, l.Cluster.Close())
+	l.Fails("cluster forget", "export etcd", args...)
 	reg := registry.New(l.Cluster.Store(), "dev-cluster") // a development cluster's nodes stay registered
 	testutil.Must(t, reg.Deregister(t.Context(), ctltest.OrPanic(reg.Node(t.Context(), "node-1"))))
 	l.Run("export etcd", args...)
+}
+
+func TestImportAfterInitNamesTheCause(t *testing.T) {
+	config, _ := ctltest.EmptyBucket(t)
+	ctltest.MustRun(t, "init", "--config", config)
+	_, err := ctltest.Run(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a"), "--config", config)
+	ctltest.WantExit(t, "an import after init", err, 1, "netsyctl init")
 }
