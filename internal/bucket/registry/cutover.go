@@ -34,6 +34,9 @@ type Cutover struct {
 	Members []Member        `json:"etcd_members"`
 	Origin  record.Revision `json:"origin,omitempty"` // the copy's last revision, once it is done
 
+	// Learners are apart from the Members, because a return to etcd recreates those, and etcdutl can't create learners.
+	Learners []Member `json:"etcd_learners,omitempty"`
+
 	Followed Followed `json:"followed,omitzero"`
 
 	version objectstore.Version

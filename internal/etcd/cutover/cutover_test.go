@@ -26,11 +26,12 @@ func TestCheckRefuses(t *testing.T) {
 	}
 }
 
-func TestLearnersAreNotRecorded(t *testing.T) {
+func TestLearnersAreRecordedApart(t *testing.T) {
 	inWorld(t, 3, false, func(w *world) {
 		w.members[2].learner = true
 		w.wantError(w.command().cutOver(), nil)
 		testutil.Equal(w, "the number of members", len(w.document().Cutover.Members), 2)
+		testutil.Equal(w, "the number of learners", len(w.document().Cutover.Learners), 1)
 	})
 }
 

@@ -302,6 +302,18 @@ func TestChangedUsersAndMembersAreStored(t *testing.T) {
 	})
 }
 
+func TestLearnerIsStoredApart(t *testing.T) {
+	whileFollowing(t, func(w *world, _ *process) {
+		w.etcd.change(func(s *modelState) {
+			s.members = append(s.members, &pb.Member{ID: 2, Name: "m2", PeerURLs: []string{"http://m2:2380"}, IsLearner: true})
+		})
+		w.awaitComparison()
+		doc := w.report().Record
+		testutil.Equal(w, "the number of members", len(doc.Members), 1)
+		testutil.Equal(w, "the learners", fmt.Sprint(doc.Learners), fmt.Sprint([]registry.Member{{ID: 2, Name: "m2", PeerURLs: []string{"http://m2:2380"}}}))
+	})
+}
+
 func TestUnstorableRevisionsCostFewSnapshots(t *testing.T) {
 	whileFollowing(t, func(w *world, _ *process) {
 		for range 100 {

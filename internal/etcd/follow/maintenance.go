@@ -96,11 +96,12 @@ func (m *maintenance) compareMembers(ctx context.Context) error {
 }
 
 func (m *maintenance) renewMembers(ctx context.Context) error {
-	members, err := m.members(ctx)
-	if err != nil || reflect.DeepEqual(members, m.Report().Record.Members) {
+	voters, learners, err := m.members(ctx)
+	known := m.Report().Record
+	if err != nil || (reflect.DeepEqual(voters, known.Members) && reflect.DeepEqual(learners, known.Learners)) {
 		return err
 	}
-	return m.update(ctx, func(doc *registry.Cutover) { doc.Members = members })
+	return m.update(ctx, func(doc *registry.Cutover) { doc.Members, doc.Learners = voters, learners })
 }
 
 // compareIfDue compares daily, and after a change of users. It returns the last attempt's error.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -188,7 +189,8 @@ const rehearsalTimeout = 30 * time.Second
 func (p *process) rehearse(ctx context.Context, state *bucket.State) (objectstore.Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
-	if err := p.rehearsePorts(ctx, state.Document().Cutover.Members); err != nil {
+	c := state.Document().Cutover
+	if err := p.rehearsePorts(ctx, slices.Concat(c.Members, c.Learners)); err != nil {
 		return nil, err
 	}
 	readable, err := p.Server.Rehearse(ctx, state, p.cache.isOpen())

@@ -29,9 +29,15 @@ func (s *willingServer) Rehearse(_ context.Context, state *bucket.State, _ bool)
 
 // If etcd has only restarted, no cluster may begin, so that an abort stays possible.
 func TestNoStartWhileEtcdHasItsPort(t *testing.T) {
+	etcd := []registry.Member{{PeerURLs: []string{"https://etcd:2380"}}}
+	t.Run("a voter", func(t *testing.T) { startBesideEtcd(t, registry.Cutover{Members: etcd}) })
+	t.Run("a learner", func(t *testing.T) { startBesideEtcd(t, registry.Cutover{Learners: etcd}) })
+}
+
+func startBesideEtcd(t *testing.T, doc registry.Cutover) {
 	inFixture(t, func(f *fixture) {
 		ctx, store := f.Context(), f.bucket.Store
-		doc := registry.Cutover{State: registry.CutoverPending, Fence: 1, Members: []registry.Member{{PeerURLs: []string{"https://etcd:2380"}}}}
+		doc.State, doc.Fence = registry.CutoverPending, 1
 		testutil.Must(f, registry.SwapCutover(ctx, store, registry.Cutover{}, doc))
 		pending, err := registry.ReadCutover(ctx, store)
 		testutil.Must(f, err)
