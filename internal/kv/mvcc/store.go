@@ -136,6 +136,8 @@ type Store struct {
 	startCount  int64
 
 	wal atomic.Pointer[fs.FileInfo] // identifies the WAL's file; nil while there is none
+	// collecting is a semaphore for taking all of readDB's connections. Of two callers at once, neither would get them all.
+	collecting chan struct{}
 
 	watermark         watermarkFile
 	committedSetAside atomic.Int64
@@ -180,6 +182,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
 	s.limits, s.largeDeletion, s.beforeWrite, s.writeError = defaultLimits(), o.LargeDeletion, o.BeforeWrite, o.WriteError
+	s.collecting = make(chan struct{}, 1)
 	s.yielder = newYielder(o.Metrics.listsYielded)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {

@@ -68,7 +68,12 @@ func (s *Store) noteWAL() {
 // connectReaders has every connection of the pool open the database and the WAL, and reports whether they all did.
 // SQLite opens both by name, so a node could not otherwise read the records of an unlinked file in order to upload them.
 func (s *Store) connectReaders(ctx context.Context) bool {
-	// Not holdReaders: a load may be collecting the connections too, and neither would get them all.
+	select {
+	case s.collecting <- struct{}{}:
+		defer func() { <-s.collecting }()
+	default:
+		return false // a load is about to replace the connections
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectPatience)
 	defer cancel()
 	for range readers {

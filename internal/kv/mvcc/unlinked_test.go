@@ -48,3 +48,23 @@ func TestUnlinkedFilesAreNoticed(t *testing.T) {
 		})
 	}
 }
+
+// A load and connectReaders each need all connections. If each got some, the load would stall every write meanwhile.
+func TestLoadDoesNotShareReadersWithTheirConnecting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openDir(t, t.TempDir())
+		for range 20 { // the pool hands a free connection to a random waiter
+			busy, err := s.readDB.Conn(t.Context())
+			testutil.Must(t, err)
+			connected, left := make(chan bool), make(chan error)
+			go func() { connected <- s.connectReaders(t.Context()) }()
+			synctest.Wait()
+			go func() { left <- s.leaveWAL() }()
+			synctest.Wait()
+			busy.Close()
+			testutil.Equal(t, "whether all readers are connected", <-connected, true)
+			testutil.Must(t, <-left)
+			testutil.Must(t, s.resumeWAL())
+		}
+	})
+}

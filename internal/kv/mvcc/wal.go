@@ -81,6 +81,8 @@ func (s *Store) resumeWAL() error {
 type heldReaders []*sql.Conn
 
 func (s *Store) holdReaders() (held heldReaders, err error) {
+	s.collecting <- struct{}{}
+	defer func() { <-s.collecting }()
 	for range readers {
 		c, err := s.readDB.Conn(context.Background())
 		if err != nil {
