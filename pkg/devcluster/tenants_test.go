@@ -46,7 +46,7 @@ func TestTenants(t *testing.T) {
 
 	c = startOwn(t, options)
 	checkIsolation(t, c, dir)
-	last := put(t, dialAs(t, c, dir, 0, "x", identity.RoleClient), "last", "", 0)
+	last := put(t, dialAs(t, c, dir, 0, "admin", identity.RoleAdmin), "last", "", 0)
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
