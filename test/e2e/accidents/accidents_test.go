@@ -177,8 +177,9 @@ func TestAdviceOfANode(t *testing.T) {
 func TestStatusAsksForTheKey(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, cluster.Nodes(1), cluster.Encrypted())
+	s.CtlEnv["NETSY_ENCRYPTION_KEY"] = ""
 	s.Await("status names the key", func(context.Context) error {
-		return says(s.Ctl("status", "--encryption-key="), "not asked: nodes accept only callers that have the cluster's master key")
+		return says(s.Ctl("status"), "not asked: nodes accept only callers that have the cluster's master key")
 	})
 }
 

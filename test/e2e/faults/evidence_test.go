@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -207,12 +208,20 @@ func (u *use) leave(m *cluster.Member) {
 	delete(u.clients, m)
 }
 
+// initRevision is the only revision in the snapshot that netsyctl init writes.
+const initRevision = 1
+
 // readLog reads the object log directly from the bucket. It treats a snapshot as one chunk, which is complete because
 // revision compaction is off.
 func (c *site) readLog() (chunks []objectlog.Chunk) {
 	c.t.Helper()
 	if !c.freed {
-		return c.Chunks()
+		chunks = c.Chunks()
+		if len(chunks) > 0 && chunks[0].Records[0].Revision == initRevision+1 {
+			first := c.readSnapshot(c.ctx, keyring.OpenReadOnly(c.ctx, c.Bucket.Open(), c.Key), initRevision)
+			return slices.Insert(chunks, 0, first)
+		}
+		return chunks
 	}
 	ctx, store := c.ctx, c.Bucket.Open()
 	list, err := snapshot.New(store, snapshot.Options{}).List(ctx)

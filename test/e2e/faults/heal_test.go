@@ -32,12 +32,13 @@ type healingSite struct {
 }
 
 func newHealingSite(t *testing.T) *healingSite {
-	c := &healingSite{site: &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, cluster.Nodes(3))}}
+	c := &healingSite{site: &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, cluster.Nodes(3), cluster.WithoutInit())}}
 	c.victim = c.Node("node-3")
 	if err := c.victim.MountDisk(40 << 20); err != nil {
 		tools.Unable(t, "%v", err)
 	}
-	c.Node("node-1").Start().AwaitActive()
+	// A Primary that has loaded init's snapshot counts as a good copy only after the first comparison, a minute later.
+	c.Node("node-1").Start("--initial-cluster-state=new").AwaitActive()
 	c.startAll()
 	c.AwaitVoters()
 	c.etcd = c.Node("node-1").Etcd()

@@ -184,7 +184,7 @@ func TestWrongFirstAttempts(t *testing.T) {
 
 	m.Start().AwaitReady()
 	second := n.Node("second")
-	second.Wrapper, second.Args, second.Env, second.PlainAddr = m.Wrapper, []string{"--bucket", "s3://netsy/second"}, m.Env, ""
+	second.Wrapper, second.Args, second.Env, second.PlainAddr = m.Wrapper, []string{"--bucket", "s3://netsy/second", "--initial-cluster-state=new"}, m.Env, ""
 	second.Env["NETSY_BIND_HEALTH"] = ":8081"
 	if second.Run() == 0 || !strings.Contains(lastLine(second.Proc), "127.0.0.1:2379 is already in use") {
 		t.Errorf("a second node on the machine:\n%s", second.Out)
