@@ -52,8 +52,8 @@ func TestBehindARateLimit(t *testing.T) {
 	netsy.Compactor("compactor-1").Start()
 	netsy.Await("a snapshot is written", func(ctx context.Context) error {
 		snapshots, err := bucket.Snapshots(ctx, objects.Open())
-		if err == nil && len(snapshots) == 0 {
-			return errors.New("there is none")
+		if err == nil && len(snapshots) < 2 {
+			return errors.New("there is only that of netsyctl init")
 		}
 		return err
 	})

@@ -116,12 +116,12 @@ func (l *life) loadSnapshot(u *use) {
 	l.Ctl("bucket", "snapshot", "create")
 	snapshots, err := bucket.Snapshots(l.ctx, l.Bucket.Open())
 	testutil.Must(l.t, err)
-	if len(snapshots) == 0 {
-		l.t.Fatal("the bucket lists no snapshot")
+	if len(snapshots) == 0 || snapshots[len(snapshots)-1].Revision == initRevision {
+		l.t.Fatalf("the bucket lists no new snapshot: %v", snapshots)
 	}
 	victim := l.otherNode(l.AwaitPrimary())
 	l.replace(u, victim)
-	victim.AwaitOutput("event=snapshot_loaded")
+	victim.AwaitOutput(fmt.Sprintf("event=snapshot_loaded revision=%d ", snapshots[len(snapshots)-1].Revision))
 }
 
 func (l *life) checkEncryption(e check.Evidence) {

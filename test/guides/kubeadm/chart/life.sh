@@ -53,7 +53,7 @@ life() {
   check 3 'the reinstallation'
   if etcdctl "${stranger[@]}" get w-1; then false; fi
   { netsyctl du --bucket "s3://my-bucket/$ns" 2>&1 || :; } | grep 'master key'
-  k logs prod-netsy-0 | grep -c snapshot_loaded # only the CronJob writes snapshots
+  k logs prod-netsy-0 | grep snapshot_loaded | grep -cvE 'revision(=|":)1\b' # init wrote the first snapshot, and only the CronJob writes later ones
 
   k delete pods -l app.kubernetes.io/component=node --force --grace-period=0
   check 3 'the death of all nodes'
