@@ -146,15 +146,23 @@ func TestShownSettingsAreValid(t *testing.T) {
 			if s.name == "NETSY_CONFIG" {
 				s.value = built(t).root + s.value
 			}
-			if strings.HasPrefix(s.name, "NETSY_TLS_") && filepath.IsAbs(s.value) {
+			if strings.HasPrefix(s.value, "/etc/netsy/tls/") {
 				s.value = root + s.value
+			}
+			if s.name == "NETSY_LISTEN_CLIENT_URLS" { // for the examples of a listener's TLS
+				s.value = "https://127.0.0.1:2379"
 			}
 			if strings.HasPrefix(s.name, "NETSY_") && s.value != "" { // an empty protection is refused
 				env = append(env, s.name+"="+s.value)
 			}
 		}
 		if role != "" {
-			issue(t, newCA(t, "dev-cluster"), role, name, root+"/etc/netsy/tls", program)
+			ca, dir := newCA(t, "dev-cluster"), root+"/etc/netsy/tls"
+			issue(t, ca, role, name, dir, program)
+			issue(t, ca, identity.RolePeer, "server", dir, "server")
+			if err := os.Symlink("ca.crt", dir+"/clients-ca.crt"); err != nil {
+				t.Fatal(err)
+			}
 		}
 		cmd := exec.Command(built(t).root+"/usr/bin/netsy-"+program, "--validate")
 		cmd.Env = env
