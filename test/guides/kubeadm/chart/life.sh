@@ -1,12 +1,12 @@
 # life NAMESPACE WITH_ELECTOR takes a release through all that the page describes, under a writer.
 life() {
   ns=$1
+  test_bucket="s|s3://my-netsy-bucket[^ ']*|s3://my-bucket/$ns?endpoint=$AWS_ENDPOINT_URL\&region=$AWS_REGION|"
   trap 'echo "$ns: failed: $BASH_COMMAND"; k get pods -o wide; k exec prod-netsy-0 -- netsyctl status' EXIT
   mkdir "$ns"
   cd "$ns"
   documented 'create namespace'
   kubectl label namespace "$ns" pod-security.kubernetes.io/enforce=restricted
-  test_bucket="s|s3://my-netsy-bucket[^ ']*|s3://my-bucket/$ns?endpoint=$AWS_ENDPOINT_URL\&region=$AWS_REGION|"
   for step in 'generic netsy-s3' 'encryption generate' 'cert ca' 'cert node' 'cert client' 'generic netsy-key' 'generic netsy-clients-tls' \
     'netsyctl init'; do
     documented "$step"
