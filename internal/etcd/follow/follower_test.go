@@ -118,8 +118,9 @@ func TestUnreadableChunkIsNoDamage(t *testing.T) {
 		"until it can be read": func(w *world, _ string) {
 			w.unreadable.Store("")
 			w.awaitHealthy()
+			w.awaitComparison()
 			testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
-			w.wantSnapshots(1)
+			w.wantSnapshots(2) // the first copy and the comparison, but no repair
 		},
 		"until it is deleted": func(w *world, key string) {
 			w.lose(key)
