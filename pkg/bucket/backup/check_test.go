@@ -3,12 +3,14 @@ package backup_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
@@ -36,6 +38,15 @@ func (u unconditional) Put(ctx context.Context, key string, body []byte, _ objec
 	return u.Store.Put(ctx, key, body, objectstore.Always())
 }
 
+type refusing struct {
+	objectstore.Store
+	refusal error
+}
+
+func (r refusing) Put(context.Context, string, []byte, objectstore.Condition) (objectstore.Version, error) {
+	return "", r.refusal
+}
+
 func TestUnfitSecondBucket(t *testing.T) {
 	for want, second := range map[error]objectstore.Store{
 		objectstore.ErrUnordered: unordered{memstore.New(nil)}, objectstore.ErrNoConditionalWrites: unconditional{memstore.New(nil)},
@@ -46,6 +57,15 @@ func TestUnfitSecondBucket(t *testing.T) {
 				t.Errorf("got %v, want %v", err, want)
 			}
 		}
+	}
+}
+
+// A server answers "not implemented" to a condition that it lacks, but also to each write that asks for KMS.
+func TestUnimplementedWriteNamesBothCauses(t *testing.T) {
+	second := refusing{memstore.New(nil), objectstore.Errorf(objectstore.ErrPermanent, "put", "", "the server's words: %w", errors.ErrUnsupported)}
+	_, err := backup.New(backup.Options{Source: buckettest.Long(t).Store, Copy: second, ClusterID: "demo"}).Once(t.Context())
+	for _, want := range []string{"If-None-Match", "encryption", "the server's words"} {
+		testutil.Contains(t, "the error", fmt.Sprint(err), want)
 	}
 }
 

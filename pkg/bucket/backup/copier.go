@@ -240,7 +240,7 @@ func (c *Copier) create(ctx context.Context, key string, put func(context.Contex
 		case errors.Is(err, objectstore.ErrPreconditionFailed):
 			return false, nil
 		case errors.Is(err, errors.ErrUnsupported):
-			return false, c.unfit(fmt.Errorf("it refuses conditional writes (If-None-Match): %s", objectstore.Message(err)))
+			return false, c.unfit(fmt.Errorf("it doesn't implement a part of the write, such as its condition (If-None-Match) or its encryption: %s", objectstore.Message(err)))
 		case errors.Is(err, objectstore.ErrPermanent):
 			// A bucket that forbids overwrites may deny the request before it evaluates the condition.
 			if there, _ := exists(ctx, c.o.Copy, key); there {
