@@ -94,10 +94,12 @@ func TestContextsWithComments(t *testing.T) {
 	testutil.Contains(t, "the list", ctltest.MustRun(t, "context", "list"), "*        b")
 
 	for _, mistake := range []string{`"konfig": "x"`, `"bucket": 7`, `"encryption_key": unquoted`} {
-		ctltest.WithContexts(t, "// The clusters of production, and those of staging.\n{\"contexts\": {\n\"a\": {\n"+mistake+"}\n}}")
-		_, err := ctltest.Run(t, "context", "list")
-		ctltest.WantExit(t, mistake, err, ctltest.ExitInconclusive, "line 4")
-		testutil.Lacks(t, mistake, fmt.Sprint(err), "unquoted")
+		for heading, line := range map[string]string{"": "line 3", "// The clusters of production, and those of staging.\n": "line 4"} {
+			ctltest.WithContexts(t, heading+"{\"contexts\": {\n\"a\": {\n"+mistake+"}\n}}")
+			_, err := ctltest.Run(t, "context", "list")
+			ctltest.WantExit(t, mistake, err, ctltest.ExitInconclusive, line)
+			testutil.Lacks(t, mistake, fmt.Sprint(err), "unquoted")
+		}
 	}
 }
 
