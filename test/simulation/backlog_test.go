@@ -65,8 +65,10 @@ func (b *behind) uplink(ctx context.Context, r *fault.Request, next fault.Next) 
 	if strings.HasPrefix(r.Key, objectlog.ChunkPrefix) && !sleep(ctx, time.Duration(len(r.Body))*time.Second>>19) {
 		return fault.Response{}, ctx.Err()
 	}
+	// The story clears slowSwaps as soon as it sees the swap in the bucket, which can be before next returns.
+	slow := r.Op == "put" && r.Key == registry.ClusterKey && b.slowSwaps.Load()
 	resp, err := next(ctx, r)
-	if r.Op == "put" && r.Key == registry.ClusterKey && b.slowSwaps.Load() {
+	if slow {
 		sleep(ctx, 10*time.Second)
 	}
 	return resp, err

@@ -252,7 +252,7 @@ func TestTraps(t *testing.T) {
 			x.awaitHealthy(x.b)
 			x.wait(time.Second)
 			x.writeInVain(x.primary, 1)
-			x.wait(time.Second)
+			x.wait(3 * time.Second) // the Primary takes about a second to try the swap
 			x.b.crash()
 			x.primary.crash()
 			x.isolate(x.a, false)
