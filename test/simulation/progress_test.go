@@ -322,6 +322,7 @@ func (g *group) breakLink(a, b *machine) {
 // as many other nodes that serve and upload, under a Primary that a part of the core can't reach.
 // It reports whether the core itself serves.
 func (g *group) expectProgress(core []*machine) bool {
+	delayed := slices.DeleteFunc(g.present(), func(m *machine) bool { return !g.startsSlowly(m) })
 	g.wait(progressWithin - uploadWithin)
 	g.expectUpload()
 	epoch := g.cluster().Epoch
@@ -330,7 +331,7 @@ func (g *group) expectProgress(core []*machine) bool {
 	results := make([]error, len(nodes))
 	var clients sync.WaitGroup
 	for i, m := range nodes {
-		c := g.newClient(300 + i)
+		c := g.newClient(300 + 10*len(delayed) + i) // a repeated observation needs other names
 		clients.Go(func() {
 			if slices.Contains(core, m) && !slow {
 				results[i] = c.exercise(g.ctx, m.name)
@@ -342,6 +343,10 @@ func (g *group) expectProgress(core []*machine) bool {
 	g.wait(observeFor - uploadWithin)
 	g.expectUpload()
 	clients.Wait()
+	// A node that arrives late can give another side the majority, so the time counts again from its arrival.
+	if slices.ContainsFunc(delayed, func(m *machine) bool { return !g.startsSlowly(m) }) {
+		return g.expectProgress(core)
+	}
 	if now := g.cluster().Epoch; now != epoch {
 		_ = g.fail("the epoch went from %d to %d, want no election", epoch, now)
 	}
@@ -366,6 +371,14 @@ func (g *group) expectProgress(core []*machine) bool {
 		_ = g.fail("%d nodes serve under %v, want the core %v: %v", serving, g.primary(), core, errors.Join(stranded...))
 	}
 	return len(stranded) == 0
+}
+
+// startsSlowly reports whether m has not opened its ports yet, and its slow bucket may let it do so at any time.
+func (g *group) startsSlowly(m *machine) bool {
+	g.net.mu.Lock()
+	defer g.net.mu.Unlock()
+	d := g.net.defects[m.name]
+	return d.ofBucket() && d.failure == isSlow && m.up() && m.node.Load() == nil
 }
 
 // slowPrimaryOutranks reports whether the Primary has a slow disk, and leads because each of the
