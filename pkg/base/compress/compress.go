@@ -33,10 +33,10 @@ func Append(dst, value []byte) (_ []byte, compressed bool) {
 	return dst[:len(dst)+n], true
 }
 
-// Decode returns the value that Append compressed, in new memory.
-func Decode(compressed []byte) ([]byte, error) {
+// Decode returns the value that Append compressed. It overwrites buffer if the value fits, and otherwise uses new memory.
+func Decode(buffer, compressed []byte) ([]byte, error) {
 	if n, err := s2.DecodedLen(compressed); err == nil && n > maxSize {
 		return nil, fmt.Errorf("%w: it claims to hold %d bytes", s2.ErrCorrupt, n)
 	}
-	return s2.Decode(nil, compressed)
+	return s2.Decode(buffer, compressed)
 }

@@ -31,7 +31,7 @@ func TestOnlyWhatPaysIsCompressed(t *testing.T) {
 }
 
 func TestDecodeRefusesAHugeSize(t *testing.T) {
-	_, err := Decode(binary.AppendUvarint(nil, maxSize+1))
+	_, err := Decode(nil, binary.AppendUvarint(nil, maxSize+1))
 	if err == nil || !strings.Contains(err.Error(), "claims") {
 		t.Errorf("got %v, want a refusal of the size", err)
 	}
@@ -40,9 +40,9 @@ func TestDecodeRefusesAHugeSize(t *testing.T) {
 func FuzzRoundTrip(f *testing.F) {
 	f.Add(sample(500, 2000))
 	f.Fuzz(func(t *testing.T, value []byte) {
-		_, _ = Decode(value) // must not panic
+		_, _ = Decode(nil, value) // must not panic
 		if out, compressed := Append(nil, value); compressed {
-			if got, err := Decode(out); err != nil || !bytes.Equal(got, value) {
+			if got, err := Decode(nil, out); err != nil || !bytes.Equal(got, value) {
 				t.Fatalf("got %d bytes and %v, want the %d original bytes", len(got), err, len(value))
 			}
 		}

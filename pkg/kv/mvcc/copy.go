@@ -113,27 +113,50 @@ func (c *Copy) Next(ctx context.Context) (*record.Record, error) {
 		if c.next > c.Revision {
 			return nil, io.EOF
 		}
-		if err := c.s.read(ctx, "read a copy", c.read(ctx)); err != nil {
+		err := c.advance(ctx, func(tx sqlfile.Querier) (record.Revision, error) {
+			p, err := block.ReadPiece(ctx, tx, c.next, c.Revision)
+			c.piece = p.Records
+			return p.Next, err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
 }
 
-func (c *Copy) read(ctx context.Context) func(sqlfile.Querier) error {
-	return func(tx sqlfile.Querier) error {
+// Scan passes all records to fn, in place of calls to Next. It makes less garbage, because each record reuses the memory
+// of the one before. fn must not keep a record, and must not wait, because Scan holds a connection meanwhile.
+func (c *Copy) Scan(ctx context.Context, fn func(*record.Record)) error {
+	for c.next <= c.Revision {
+		err := c.advance(ctx, func(tx sqlfile.Querier) (record.Revision, error) {
+			return block.ScanPiece(ctx, tx, c.next, c.Revision, func(r *record.Record) {
+				if !c.leftOut(r) {
+					fn(r)
+				}
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// advance runs readPiece in a transaction that still sees the copy's history, and moves on to the revision that it returns.
+func (c *Copy) advance(ctx context.Context, readPiece func(sqlfile.Querier) (record.Revision, error)) error {
+	return c.s.read(ctx, "read a copy", func(tx sqlfile.Querier) (err error) {
 		switch purged, err := purgedAt(ctx, tx); {
 		case err != nil:
 			return err
 		case purged < c.purged || purged > c.Base():
 			return ErrOvertaken
 		}
-		p, err := block.ReadPiece(ctx, tx, c.next, c.Revision)
-		c.piece, c.next = p.Records, p.Next
+		c.next, err = readPiece(tx)
 		if err == nil && c.next > c.Revision { // the gap check can't detect a lost block at or below c.Base()
 			return checkTree(ctx, tx)
 		}
 		return err
-	}
+	})
 }
 
 // leftOut reports whether r is a tombstone or a superseded record that the state at Base omits.

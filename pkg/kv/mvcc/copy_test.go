@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -25,6 +27,16 @@ func readCopy(t *testing.T, c *Copy) (all []record.Record) {
 		}
 		all = append(all, *r)
 	}
+}
+
+func scanCopy(t *testing.T, c *Copy) (all []record.Record) {
+	t.Helper()
+	testutil.Must(t, c.Scan(t.Context(), func(r *record.Record) {
+		kept := *r
+		kept.Key, kept.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+		all = append(all, kept)
+	}))
+	return all
 }
 
 func beginCopy(t *testing.T, s *Store, rev record.Revision) *Copy {
@@ -112,6 +124,50 @@ func reduced(history []record.Record, base, to record.Revision) (out []record.Re
 	return out
 }
 
+// The history has several pieces, superseded records, a packed deletion, and values that are empty, split or compressed.
+// Its last records are only in the journal.
+func TestScanHasTheRecordsOfNext(t *testing.T) {
+	b, random := begin(t), rand.NewChaCha8([32]byte{})
+	overwrite := func(sizes ...int) {
+		for i, size := range sizes {
+			value := make([]byte, size)
+			random.Read(value[:size>>(i%2)]) // half of every second value is zeros, which compress
+			b.put(t, "big", string(value))
+		}
+	}
+	overwrite(9000, 5000, 0, 1, 20_000, 3000)
+	b.putKeys(t, 0, 5000, 3)
+	compacted := b.Tail().Revision
+	overwrite(100, 30_000, 7000, 2000, 0, 4100, 5)
+	_, deletion, err := b.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}, b.stamp)
+	testutil.Must(t, err)
+	b.commit(t, deletion.Records...)
+	testutil.Must(t, b.Compact(t.Context(), compacted))
+	overwrite(2000, 10, 3000)
+
+	read, scanned := beginCopy(t, b.Store, 0), beginCopy(t, b.Store, 0)
+	defer read.Close()
+	defer scanned.Close()
+	got, want := scanCopy(t, scanned), readCopy(t, read)
+	if len(want) < 10_000 || !reflect.DeepEqual(got, want) {
+		t.Errorf("Scan passed %d records, want the same as the %d of Next, and at least 10,000", len(got), len(want))
+	}
+}
+
+func TestScanAllocatesNothingForARecord(t *testing.T) {
+	const records = 5000
+	b := begin(t)
+	b.putKeys(t, 0, records, 30)
+	allocations := testing.AllocsPerRun(1, func() {
+		c := beginCopy(t, b.Store, 0)
+		defer c.Close()
+		testutil.Must(t, c.Scan(t.Context(), func(*record.Record) {}))
+	})
+	if allocations >= records {
+		t.Errorf("%.0f allocations, want fewer than the %d records", allocations, records)
+	}
+}
+
 func TestCopyRefused(t *testing.T) {
 	b := begin(t)
 	b.put(t, "a", "1")
@@ -148,5 +204,8 @@ func TestCopyOvertakenByALoad(t *testing.T) {
 	}
 	if r, err := c.Next(t.Context()); !errors.Is(err, ErrOvertaken) {
 		t.Errorf("%v, %v", r, err)
+	}
+	if err := c.Scan(t.Context(), func(*record.Record) {}); !errors.Is(err, ErrOvertaken) {
+		t.Errorf("the scan ended with %v, want %v", err, ErrOvertaken)
 	}
 }

@@ -69,7 +69,7 @@ func (r *valueReader) read(positions []block.Pos, fn func(block.Pos, []byte)) (e
 	c := block.NewCursorOver(block.Live.Values, r.blocksFrom)
 	defer c.Close()
 	for _, pos := range positions {
-		value, found, err := c.Value(pos)
+		value, found, err := c.Value(nil, pos)
 		if err != nil {
 			return err
 		}

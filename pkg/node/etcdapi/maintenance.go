@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-	"io"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -162,16 +161,9 @@ func (s *maintenanceServer) hash(ctx context.Context, rev record.Revision) (*pb.
 	h := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	_, _ = h.Write([]byte("key")) // etcd's seed; without it an empty store would hash to 0, which clients treat as no hash
 	var b []byte
-	for {
-		r, err := c.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
+	err = c.Scan(ctx, func(r *record.Record) {
 		if r.Internal() {
-			continue
+			return
 		}
 		b = b[:0]
 		for _, n := range []int64{int64(r.Revision), int64(r.Sub), int64(r.CreateRevision), r.Version, r.Lease, int64(len(r.Key)), int64(len(r.Value))} {
@@ -180,6 +172,9 @@ func (s *maintenanceServer) hash(ctx context.Context, rev record.Revision) (*pb.
 		h.Write(b)
 		h.Write(r.Key)
 		h.Write(r.Value)
+	})
+	if err != nil {
+		return nil, err
 	}
 	return &pb.HashKVResponse{
 		Header: s.header(s.o.Backend.Store().Snapshot().Revision()),

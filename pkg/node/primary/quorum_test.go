@@ -138,7 +138,7 @@ func decodeElement(b []byte) (_ record.Record, err error) {
 		return d.Record(), nil
 	}
 	if b[0] == 1 {
-		if b, err = compress.Decode(b[1:]); err != nil {
+		if b, err = compress.Decode(nil, b[1:]); err != nil {
 			return record.Record{}, err
 		}
 	}

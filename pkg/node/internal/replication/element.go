@@ -23,5 +23,5 @@ func decompress(element []byte) ([]byte, error) {
 	if len(element) == 0 || element[0] != compressedMark {
 		return element, nil
 	}
-	return compress.Decode(element[1:])
+	return compress.Decode(nil, element[1:])
 }

@@ -48,7 +48,7 @@ func (r *Reader) Deletion(e *Entry) (*Deletion, error) {
 	if len(e.Key) > 0 {
 		return nil, nil
 	}
-	value, err := r.value(e)
+	value, err := r.value(nil, e)
 	if err != nil || !rangedel.Is(value) {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func FuzzBlock(f *testing.F) {
 }
 
 func TestUndecodableValueIsDamage(t *testing.T) {
-	_, err := fragment{pos: FirstOf(1), compressed: true, bytes: []byte{100, 1}}.value()
+	_, err := fragment{pos: FirstOf(1), compressed: true, bytes: []byte{100, 1}}.value(nil)
 	if !errors.Is(err, sqlfile.ErrCorrupt) {
 		t.Errorf("got %v, want sqlfile.ErrCorrupt", err)
 	}

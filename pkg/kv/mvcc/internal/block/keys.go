@@ -71,8 +71,15 @@ func EntryOf(r *record.Record) (e Entry, err error) {
 
 // record returns e's record with the given value. The key is copied.
 func (e *Entry) record(value []byte) *record.Record {
-	return &record.Record{
-		Revision: e.Pos.Revision(), Sub: e.Pos.Sub(), Epoch: e.Epoch, Key: append([]byte{}, e.Key...), Value: value,
+	r := e.sharedRecord(value)
+	r.Key = append([]byte{}, e.Key...)
+	return &r
+}
+
+// sharedRecord returns e's record with the given value. It shares e's key.
+func (e *Entry) sharedRecord(value []byte) record.Record {
+	return record.Record{
+		Revision: e.Pos.Revision(), Sub: e.Pos.Sub(), Epoch: e.Epoch, Key: e.Key, Value: value,
 		Created: e.Created, Deleted: e.Deleted, CreateRevision: e.CreateRevision, PrevRevision: e.PrevRevision,
 		Version: e.Version, Lease: e.Lease, DEK: e.rare.dek, LeaderID: e.LeaderID,
 		CreatedAt: e.CreatedAt.time(), CompactedAt: e.rare.compactedAt.time(), ReplicatedAt: e.rare.replicatedAt.time(),

@@ -1,7 +1,6 @@
 package block
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"iter"
@@ -121,15 +120,15 @@ func (r *Reader) First(from, to Pos) (*Entry, error) {
 	return nil, nil
 }
 
-// value returns the value of e.
-func (r *Reader) value(e *Entry) ([]byte, error) {
+// value returns a copy of the value of e, which overwrites buffer if it fits.
+func (r *Reader) value(buffer []byte, e *Entry) ([]byte, error) {
 	if e.Size == 0 {
 		return nil, nil
 	}
 	if value, found := r.recent.Value(e.Pos); found {
-		return bytes.Clone(value), nil
+		return append(buffer[:0], value...), nil
 	}
-	value, _, err := r.values.Value(e.Pos)
+	value, _, err := r.values.Value(buffer, e.Pos)
 	if err == nil && len(value) != e.Size {
 		return nil, &DamageError{Near: e.Pos, What: "the value of a record is missing"}
 	}
@@ -138,7 +137,7 @@ func (r *Reader) value(e *Entry) ([]byte, error) {
 
 // Record returns the record of e, with its value.
 func (r *Reader) Record(e *Entry) (*record.Record, error) {
-	value, err := r.value(e)
+	value, err := r.value(nil, e)
 	if err != nil {
 		return nil, err
 	}

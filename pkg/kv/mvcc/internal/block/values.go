@@ -1,7 +1,6 @@
 package block
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -59,12 +58,12 @@ func (f fragment) split(n int) (head, rest fragment) {
 		fragment{f.pos, restOfValue, f.compressed, f.bytes[at:]}
 }
 
-// value returns the whole value f as its client wrote it, in new memory.
-func (f fragment) value() ([]byte, error) {
+// value returns the whole value f as its client wrote it. It overwrites buffer if the value fits, and otherwise uses new memory.
+func (f fragment) value(buffer []byte) ([]byte, error) {
 	if !f.compressed {
-		return bytes.Clone(f.bytes), nil
+		return append(buffer[:0], f.bytes...), nil
 	}
-	value, err := compress.Decode(f.bytes)
+	value, err := compress.Decode(buffer, f.bytes)
 	if err != nil {
 		return nil, &DamageError{Near: f.pos, What: "a value can't be decompressed: " + err.Error()}
 	}
@@ -199,9 +198,9 @@ func join(head, next fragment) (fragment, error) {
 	return fragment{head.pos, wholeValue, head.compressed, append(head.bytes, next.bytes...)}, nil
 }
 
-// Value returns a copy of the value of the record at pos, or nil if the value is empty. c must be a cursor on a value
-// table.
-func (c *Cursor) Value(pos Pos) (value []byte, found bool, err error) {
+// Value returns a copy of the value of the record at pos, or nil if the value is empty. The copy overwrites buffer if it
+// fits. c must be a cursor on a value table.
+func (c *Cursor) Value(buffer []byte, pos Pos) (value []byte, found bool, err error) {
 	if err := c.seek(pos); err != nil || !c.Valid {
 		return nil, false, err
 	}
@@ -214,7 +213,7 @@ func (c *Cursor) Value(pos Pos) (value []byte, found bool, err error) {
 	case len(f.bytes) == 0:
 		return nil, true, nil
 	case f.part == wholeValue:
-		value, err = f.value()
+		value, err = f.value(buffer)
 		return value, err == nil, err
 	}
 	// Copy the head, because moving the cursor may invalidate the block's data.
@@ -228,7 +227,7 @@ func (c *Cursor) Value(pos Pos) (value []byte, found bool, err error) {
 		f, err = join(f, rest)
 	}
 	if err == nil {
-		value, err = f.value()
+		value, err = f.value(buffer)
 	}
 	return value, err == nil, err
 }
