@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,20 +20,18 @@ import (
 func (s *Store) rangeOld(ctx context.Context, base *Snapshot, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	start, at, keys := time.Now(), record.Revision(req.Revision), newKeyRange(req.Key, req.RangeEnd)
 	if pinned := s.pins.at(at, keys); pinned != nil {
+		if single(req.RangeEnd) {
+			return s.answerOld(ctx, find(pinned.tree, req.Key), req, base.rev, b)
+		}
 		return rangeTree(ctx, s.values, pinned.tree, req, base.rev, b)
 	}
 	defer func() { s.metrics.oldRangeSeconds.Observe(time.Since(start).Seconds()) }()
 	if single(req.RangeEnd) {
-		switch it, known, err := s.followBack(ctx, find(base.tree, req.Key), at); {
-		case err != nil:
+		it, err := s.itemAt(ctx, base, req.Key, at)
+		if err != nil {
 			return nil, err
-		case known:
-			f := found{bare: needsNoValues(req)}
-			if it != nil {
-				f.add(it)
-			}
-			return answer(ctx, s.values, req, f, int64(len(f.kvs)), base.rev, b)
 		}
+		return s.answerOld(ctx, it, req, base.rev, b)
 	}
 	state, err := s.stateAt(ctx, base, at, keys, req.CountOnly)
 	if err != nil {
@@ -43,6 +42,16 @@ func (s *Store) rangeOld(ctx context.Context, base *Snapshot, req *etcdserverpb.
 		s.pin(state, base)
 	}
 	return resp, err
+}
+
+// answerOld answers a request for one key with its past item, which may be nil. Unlike rangeTree, it caches the value only
+// if it is still current. No write would ever drop another one from the cache.
+func (s *Store) answerOld(ctx context.Context, it *item, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
+	f := found{bare: needsNoValues(req)}
+	if it != nil {
+		f.add(it)
+	}
+	return answer(ctx, s.values, req, f, int64(len(f.kvs)), header, b)
 }
 
 // readOld runs fn in a read transaction that has every record that the state at a past revision needs.
@@ -57,39 +66,78 @@ func (s *Store) readOld(ctx context.Context, at record.Revision, fn func(*block.
 	})
 }
 
+// itemAt returns the item of a key at a past revision, or nil if the key didn't exist.
+func (s *Store) itemAt(ctx context.Context, base *Snapshot, key []byte, at record.Revision) (then *item, err error) {
+	now := find(base.tree, key)
+	if record.IsReserved(key) || (now != nil && now.pos.Revision() <= at) {
+		return now, nil
+	}
+	err = s.readOld(ctx, at, func(records *block.Reader) error {
+		e, err := s.followBack(records, now, at)
+		if e == nil && err == nil {
+			e, err = s.firstReplaced(records, key, at+1, base.rev)
+		}
+		if e != nil {
+			then = itemOfEntry(e, nil)
+		}
+		return err
+	})
+	return then, err
+}
+
 // maxHops limits how many of a key's records followBack reads. Each hop costs about as much as scanning a few dozen records.
 const maxHops = 256
 
-// followBack returns the state at a past revision of the key that now has the given item, by following its records
-// backwards. known is false if only a scan of the history can tell: the key has been deleted since, or may have been, or its
+// followBack returns the record at a past revision of the key that now has the given item, by following its records
+// backwards. It returns nil if only a scan of the history can tell: the key has been deleted since, or may have been, or its
 // records are too many.
-func (s *Store) followBack(ctx context.Context, now *item, at record.Revision) (then *item, known bool, err error) {
+func (s *Store) followBack(records *block.Reader, now *item, at record.Revision) (*block.Entry, error) {
 	if now == nil {
-		return nil, false, nil
+		return nil, nil
 	}
-	if now.pos.Revision() <= at {
-		return now, true, nil
-	}
-	err = s.readOld(ctx, at, func(records *block.Reader) error {
-		rev := now.pos.Revision()
-		for range maxHops + 1 {
-			e, err := records.EntryAt(rev, now.key(), &s.largeRevisions)
-			switch {
-			case err != nil:
-				return err
-			case e == nil:
-				return missingRecord(now.key(), rev)
-			case rev <= at:
-				then = itemOfEntry(e, nil)
-				return nil
-			case e.Created:
-				return nil
-			}
-			rev = e.PrevRevision
+	rev := now.pos.Revision()
+	for range maxHops + 1 {
+		e, err := s.entryAt(records, now.key(), rev)
+		if err != nil || rev <= at {
+			return e, err
 		}
-		return nil
+		if e.Created {
+			break
+		}
+		rev = e.PrevRevision
+	}
+	return nil, nil
+}
+
+// errChanged ends the scan of firstReplaced.
+var errChanged = errors.New("mvcc: the key has changed")
+
+// firstReplaced returns the record that the key's first change in the revisions from..to replaced. It returns nil if there
+// is no such change, or if it created the key.
+func (s *Store) firstReplaced(records *block.Reader, key []byte, from, to record.Revision) (*block.Entry, error) {
+	var replaced record.Revision
+	err := eachWithoutGap(records, from, to, newKeyRange(key, nil), &s.deletions, func(e *block.Entry) error {
+		if !e.Created {
+			replaced = e.PrevRevision
+		}
+		return errChanged
 	})
-	return then, then != nil, err
+	switch {
+	case !errors.Is(err, errChanged):
+		return nil, err
+	case replaced == 0:
+		return nil, nil
+	}
+	return s.entryAt(records, key, replaced)
+}
+
+// entryAt returns a record to which the tree or another record refers.
+func (s *Store) entryAt(records *block.Reader, key []byte, rev record.Revision) (*block.Entry, error) {
+	e, err := records.EntryAt(rev, key, &s.largeRevisions)
+	if e == nil && err == nil {
+		return nil, missingRecord(key, rev)
+	}
+	return e, err
 }
 
 // missingRecord reports the lack of a record to which the tree or another record refers.

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -59,6 +60,42 @@ func TestWholeAnswersOfAPastRevisionPinNothing(t *testing.T) {
 		testutil.Equal(t, "the value", string(list.Kvs[0].Value), "old")
 	}
 	testutil.Equal(t, "the pins", b.pins.added.Load(), 0)
+}
+
+func TestPastValuesStayOutOfTheCache(t *testing.T) {
+	b, old := rewritten(t)
+	_, deletion, err := b.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte("k000")}, b.stamp)
+	testutil.Must(t, err)
+	b.commit(t, deletion.Records...)
+	before := b.values.cache.bytes
+	for _, when := range []string{"from the history", "from a pinned state"} {
+		for _, key := range []string{"k000", "k100"} {
+			testutil.Equal(t, key+" "+when, string(b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key), Revision: old}).Kvs[0].Value), "old")
+		}
+		testutil.Equal(t, "the cached bytes after reads "+when, b.values.cache.bytes, before)
+		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1, Revision: old})
+	}
+}
+
+// The damaged end of the history shows how far a read scans.
+func TestPastKeyIsScannedOnlyToItsFirstChange(t *testing.T) {
+	b := begin(t)
+	b.put(t, "deleted", "v")
+	old := int64(b.w.Revision())
+	b.put(t, "created", "v")
+	_, deletion, err := b.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte("deleted")}, b.stamp)
+	testutil.Must(t, err)
+	b.commit(t, deletion.Records...)
+	b.putKeys(t, 0, 5000, 1)
+	testutil.Must(t, b.fold())
+	b.tamper(t, "UPDATE key_blocks SET checksum = checksum + 1 WHERE id = (SELECT max(id) FROM key_blocks)")
+
+	for key, want := range map[string]int64{"created": 0, "deleted": 1} {
+		testutil.Equal(t, "the count of "+key, b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key), Revision: old}).Count, want)
+	}
+	if _, err := b.Range(ctx, b.Snapshot(), &etcdserverpb.RangeRequest{Key: []byte("never"), Revision: old}); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("a scan to the end returned %v, want %v", err, ErrCorrupt)
+	}
 }
 
 func TestPinnedPastStatesAreNoLargerThanTheStore(t *testing.T) {
