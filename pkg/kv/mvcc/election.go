@@ -13,12 +13,11 @@ type ElectionState struct {
 	Tail             record.Pos
 }
 
-func (d *durable) election() ElectionState {
+// ElectionState returns the state as last committed.
+func (s *Store) ElectionState() ElectionState {
+	d := s.state.Load()
 	return ElectionState{Promised: d.promised, Served: d.served, Tail: d.tail}
 }
-
-// ElectionState returns the state as last committed.
-func (s *Store) ElectionState() ElectionState { return s.state.Load().election() }
 
 // Promise durably raises the promised epoch to e, and returns the state as of the same transaction. So no record of a
 // lower epoch can be appended after the returned tail. Repeating a promise succeeds; a lower epoch returns a
@@ -34,17 +33,18 @@ func (s *Store) Serve(ctx context.Context, e record.Epoch) (ElectionState, error
 	return s.elect(ctx, "serve", func(d *durable) error { return serve(d, e) })
 }
 
+// elect doesn't fold. A voter whose disk has no room for the journal's records must still promise, or no election may succeed.
 func (s *Store) elect(ctx context.Context, op string, change func(*durable) error) (ElectionState, error) {
 	if err := ctx.Err(); err != nil {
 		return ElectionState{}, err
 	}
 	s.beforeWrite()
 	var state ElectionState
-	err := s.write(op, func(_ *writer, next *durable) error {
+	err := s.writeWithoutFold(op, func(_ *writer, next *durable) error {
 		if err := change(next); err != nil {
 			return err
 		}
-		state = next.election()
+		state = ElectionState{Promised: next.promised, Served: next.served, Tail: s.Tail()}
 		return nil
 	})
 	if err != nil {

@@ -232,8 +232,7 @@ func frameOffsets(t *testing.T, s *Store, im image) (offsets []int) {
 func TestWhenTheJournalIsFolded(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		s := openDir(t, t.TempDir())
-		_, err := s.Promise(ctx, 1)
-		noErrors(t, err)
+		noErrors(t, s.Follow(ctx, 1, record.Pos{}))
 		left := func(what string, want int) {
 			t.Helper()
 			synctest.Wait()
@@ -254,7 +253,7 @@ func TestWhenTheJournalIsFolded(t *testing.T) {
 		noErrors(t, s.Append(ctx, next(s, 10)), s.Append(ctx, next(s, beyondJournal)))
 		left("after a large batch", 0)
 		noErrors(t, s.Append(ctx, next(s, 10)), s.AppendFollowed(ctx, 2, next(s, 10)))
-		left("after a promise", 0)
+		left("after an append that raises the promise", 0)
 		noErrors(t, s.Append(ctx, term(2, s.Tail().Revision+1, s.Tail().Revision+1)), s.Close())
 		left("after Close", 0)
 	})
@@ -313,6 +312,26 @@ func TestFailedSyncOfTheJournalPoisons(t *testing.T) {
 	s.journal.File = works
 	testutil.ErrorIs(t, "the next append", s.Append(ctx, next(s, 10)), ErrPoisoned)
 	testutil.Equal(t, "the records that the node can upload", len(revisions(t, s)), 3)
+}
+
+// A voter that can't fold must still take part in elections, with all its records, also after a restart.
+func TestPromiseNeedsNoRoomForAFold(t *testing.T) {
+	s := withoutFolder(copyOf(t, term(1, 1, 1)))
+	s.tamper(t, "PRAGMA max_page_count = 1") // SQLite raises that to the present size
+	noErrors(t, s.Append(ctx, next(s, 50_000)))
+	if err := s.fold(); !IsFull(err) {
+		t.Fatalf("the fold ended with %v, want a full disk", err)
+	}
+	tail := record.Pos{Epoch: 1, Revision: 2}
+	state, err := s.Promise(ctx, 5)
+	noErrors(t, err)
+	testutil.Equal(t, "the promise", state, ElectionState{Promised: 5, Tail: tail})
+
+	restarted := withoutFolder(afterAKill(t, s))
+	testutil.Equal(t, "the state after a kill", restarted.ElectionState(), state)
+	_, err = restarted.Serve(ctx, 6)
+	noErrors(t, err)
+	testutil.Equal(t, "the state after another kill", afterAKill(t, restarted).ElectionState(), ElectionState{Promised: 6, Served: 6, Tail: tail})
 }
 
 func TestFoldOnAFullDisk(t *testing.T) {

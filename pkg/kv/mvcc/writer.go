@@ -82,7 +82,24 @@ func (s *Store) writeLocked(op string, fn transaction) error {
 }
 
 // writeBesideAppends is like write, but the journal takes appends meanwhile. So fn must not change the tail or a promise.
-func (s *Store) writeBesideAppends(op string, fn transaction) (err error) {
+func (s *Store) writeBesideAppends(op string, fn transaction) error {
+	return s.runTransaction(op, foldJournal, fn)
+}
+
+// writeWithoutFold is like write, but leaves the journal's records where they are. So fn sees the tail of SQLite, and must
+// not touch the history.
+func (s *Store) writeWithoutFold(op string, fn transaction) error {
+	s.tailMu.Lock()
+	defer s.tailMu.Unlock()
+	return s.runTransaction(op, leaveJournal, fn)
+}
+
+// folding says whether a transaction begins with a fold.
+type folding bool
+
+const foldJournal, leaveJournal folding = true, false
+
+func (s *Store) runTransaction(op string, fold folding, fn transaction) (err error) {
 	if err := s.mayWrite(op); err != nil {
 		return err
 	}
@@ -98,6 +115,9 @@ func (s *Store) writeBesideAppends(op string, fn transaction) (err error) {
 		}
 	}()
 	start, folded := time.Now(), s.unfolded.Load()
+	if fold == leaveJournal {
+		folded = &unfolded{Recent: block.Recent{After: folded.After}}
+	}
 	if err := execute(w.begin); err != nil {
 		return sqlfile.Wrap(op+": begin", err)
 	}
@@ -118,7 +138,9 @@ func (s *Store) writeBesideAppends(op string, fn transaction) (err error) {
 	s.installMu.Lock()
 	defer s.installMu.Unlock()
 	s.install(*next, s.unfolded.Load().without(folded, next.tail))
-	s.folder.folded()
+	if fold == foldJournal {
+		s.folder.folded()
+	}
 	return nil
 }
 
