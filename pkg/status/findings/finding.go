@@ -139,6 +139,7 @@ var checks = []struct {
 	{hazardFindings, OnBucket, false},
 	{defectFindings, OnBucket, false},
 	{damageFindings, OnBucket, false},
+	{stoppedFindings, OnBucket, false},
 	{bucketFindings, OnBucket, false},
 	{unwritableFindings, OnBucket, false},
 	{faultFindings, "", false},

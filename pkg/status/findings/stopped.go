@@ -3,13 +3,14 @@ package findings
 import (
 	"slices"
 
+	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
 
-// stopped reports whether a cluster that has run was shut down, and its bucket has every write.
+// stopped reports whether a cluster that has run has uploaded every write, and was shut down.
 //
 // Nodes that stop together stay registered, except the one whose elector leads. That elector gives up its
 // lock, which any other running elector would take. A free lock alone proves nothing, because a node
@@ -23,6 +24,16 @@ func (s *Observation) stopped() bool {
 		return false
 	}
 	return !s.anyNode(func(n *clusterview.Node) bool { return v.Elector != nil || s.mayRun(n) })
+}
+
+// stoppedFindings reports a history that has lost its beginning. No process of a stopped cluster would notice that.
+func stoppedFindings(s *Observation) []Finding {
+	if reach := s.View.Reach; reach == nil || reach.Since != nil || !s.stopped() {
+		return nil
+	}
+	return []Finding{trouble("The bucket has no readable snapshot or first chunk from which the cluster could start.",
+		"Put the objects back from the bucket's old versions or from a second bucket, and check its lifecycle rules. The command names what is missing.").
+		withFix(advice.Netsyctl("bucket", "verify"), "")}
 }
 
 // mayRun reports whether a registered node may be running, although no elector holds the lock.

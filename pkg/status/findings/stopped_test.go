@@ -45,6 +45,7 @@ func TestStoppedNeedsEvidence(t *testing.T) {
 		"a document is unreadable":   but(func(s *Observation) { s.View.Problems = []string{"x"} }),
 		"none has ever been Primary": but(func(s *Observation) { s.View.Epoch = 0 }),
 		"the status page asks":       but(func(s *Observation) { s.URL = "" }),
+		"its history is gone":        but(func(s *Observation) { s.View.Reach = &clusterview.RestoreWindow{} }),
 		"they may be cut off":        shutDown(peer.Timeout),
 	} {
 		if r := s.Report(); r.Verdict == Stopped {

@@ -20,7 +20,7 @@ const (
 	Healthy  Verdict = "healthy"  // every node has just reported that it serves, and nothing needs attention
 	Degraded Verdict = "degraded" // some node serves writes, but something is wrong
 	Down     Verdict = "down"     // clients can't write
-	Stopped  Verdict = "stopped"  // the cluster was shut down, and the bucket has every write
+	Stopped  Verdict = "stopped"  // the cluster has uploaded every write, and was shut down
 	Unknown  Verdict = "unknown"  // there is no fresh evidence either way
 )
 
@@ -55,7 +55,7 @@ func (s *Observation) judge(found []Finding) (Verdict, string) {
 	case s.stopped() && slices.ContainsFunc(found, func(f Finding) bool { return f.Level == Trouble }):
 		return Down, "The cluster was shut down, and may not be able to start."
 	case s.stopped():
-		return Stopped, "The cluster was shut down, and the bucket has every write."
+		return Stopped, "The cluster has uploaded every write, and was shut down."
 	case !s.answersAreFresh() || !s.anyNode(answered):
 		return s.judgeWithoutAnswers()
 	case !s.anyNode(ready) && s.anyNode(func(n *clusterview.Node) bool { return n.Primary && (unasked(n) || cutFromBucket(n)) }):
