@@ -79,10 +79,28 @@ func (r *Retirer) End(ctx context.Context, successor registry.Move) error {
 	return nil
 }
 
+// NotePublished records in a cluster that a restore has retired that the destination has the snapshot.
+func (r *Retirer) NotePublished(ctx context.Context) error {
+	c, err := r.Cluster(ctx)
+	if err != nil || c.Move.Restore.Published {
+		return err
+	}
+	_, swapErr := r.registry().SwapCluster(ctx, c, func(c *registry.Cluster) error { c.Move.Restore.Published = true; return nil })
+	if swapErr == nil {
+		return nil
+	}
+	// The answer may have been lost, or another attempt was first.
+	if c, err = r.Cluster(ctx); err != nil || c.Move.Restore.Published {
+		return err
+	}
+	return swapErr
+}
+
 // sameSuccessor reports whether two attempts to retire a cluster lead to one new cluster. A copy has
 // an id. The destination of a restore is empty, so it has only its name.
 func sameSuccessor(a, b registry.Move) bool {
 	if a.IsRestore() || b.IsRestore() {
+		a.Restore.Published, b.Restore.Published = false, false
 		return a == b
 	}
 	return a.CopyID == b.CopyID

@@ -30,10 +30,17 @@ type Restore struct {
 	Kept      record.Revision `json:"kept"`                 // the last revision from the old history
 	Origin    record.Revision `json:"origin"`               // the snapshot's last revision
 	JumpEpoch record.Epoch    `json:"jump_epoch,omitempty"` // zero if revisions don't jump
+
+	// Published is set once the destination has the snapshot. Its cluster may have served since, so an
+	// empty destination must not get that snapshot again: its revisions would get a second meaning.
+	Published bool `json:"published,omitempty"`
 }
 
 // IsRestore reports whether the destination gets an earlier state, instead of the whole history.
 func (m Move) IsRestore() bool { return m.Restore != Restore{} }
+
+// IsUnfinishedRestore reports whether a restore may not have given the destination its snapshot yet.
+func (m Move) IsUnfinishedRestore() bool { return m.IsRestore() && !m.Restore.Published }
 
 // IsZero reports whether there is no move.
 func (m Move) IsZero() bool { return m == Move{} }
@@ -63,8 +70,8 @@ func (r *Registry) ClusterEvenIfRetired(ctx context.Context) (Cluster, error) {
 	return c, err
 }
 
-// Retire makes c the final version of the document. It enforces the safety rule of a move: in object-storage mode every
-// acknowledged write is in the object log, and once this version is stored, no Primary can leave that mode.
+// Retire makes c a version that no Primary or elector can change. It enforces the safety rule of a move: in object-storage
+// mode every acknowledged write is in the object log, and once this version is stored, no Primary can leave that mode.
 func (c *Cluster) Retire(m Move) error {
 	if c.Durability.Mode != ModeObjectStorage {
 		return ErrNotUploaded

@@ -104,6 +104,9 @@ func checkDestination(ctx context.Context, into newbucket.Bucket) error {
 var errOtherSnapshot = errors.New("the old cluster has ended, but this snapshot differs from the first attempt's: " +
 	"give the same --auth, or restore into another empty prefix without --retire-source")
 
+var errSuccessorGone = errors.New("this restore was finished earlier, and its cluster is no longer in the destination: " +
+	"restore without --retire-source, which jumps above the revisions that clients may have seen since")
+
 // Finish ends the old cluster, and only then publishes the snapshot. After backup.ErrUnfinished, the
 // same restore must be run again.
 func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) error {
@@ -121,10 +124,15 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 	published, err := r.o.Into.BeginsWith(ctx, origin)
 	switch {
 	case err != nil, published:
+	case r.successor.Restore.Published:
+		return errSuccessorGone
 	case r.Made.Last.Revision != origin:
 		return errOtherSnapshot
 	default:
 		err = r.o.Into.Fill(ctx, r.Draft, fill, r.o.Progress)
+	}
+	if err == nil {
+		err = r.old.NotePublished(ctx)
 	}
 	switch {
 	case errors.Is(err, newbucket.ErrNotEmpty):

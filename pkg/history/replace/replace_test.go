@@ -135,6 +135,7 @@ func (w *world) checkReplaced() {
 		w.t.Errorf("the new bucket has %v, want only the snapshot of %+v, which keeps revision %d", files, recorded, good)
 	}
 	testutil.Equal(w.t, "whether the source is retired and fenced", w.isRetired() && w.isFenced(), true)
+	testutil.Equal(w.t, "whether the source knows that the restore is finished", recorded.Published, true)
 	verifytest.Check(w.t, w.Store)
 	verifytest.Check(w.t, w.into)
 }
@@ -237,6 +238,17 @@ func TestOnlyOneSuccessor(t *testing.T) {
 			testutil.Contains(t, name, fmt.Sprint(w.restore()), "retired in favour of a restore of revision 3 into new")
 		})
 	}
+}
+
+// The successor may have handed out the revisions after its origin.
+func TestEmptiedDestinationIsNotFilledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		testutil.Must(t, w.restore())
+		w.into = named{memstore.New(nil), w.into.String()}
+		testutil.Contains(t, "the second restore", fmt.Sprint(w.restore()), "finished earlier", "without --retire-source")
+		testutil.Equal(t, "the snapshots after that", len(w.snapshots()), 0)
+	})
 }
 
 func TestConcurrentRestores(t *testing.T) {

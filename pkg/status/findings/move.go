@@ -45,10 +45,14 @@ func inactiveBucketFindings(s *Observation) []Finding {
 		if s.URL != "" {
 			to = retired.Cluster.Move.To
 		}
-		if m := retired.Cluster.Move; m.IsRestore() {
-			return []Finding{trouble(fmt.Sprintf("This bucket is retired: a restore of revision %d into %s has replaced the cluster.", m.Restore.Kept, to),
-				"Name the new bucket in `--bucket`, or under `storage` in the cluster file. If the restore was interrupted, finish it first.").
+		switch m := retired.Cluster.Move; {
+		case m.IsUnfinishedRestore():
+			return []Finding{trouble(fmt.Sprintf("A restore is running or was interrupted: this bucket is retired, and %s is to begin with its revision %d.", to, m.Restore.Kept),
+				"If the restore is no longer running, finish it. Then name the new bucket in `--bucket`, or under `storage` in the cluster file.").
 				withFix(s.restoreTo(m), "Nothing.")}
+		case m.IsRestore():
+			return []Finding{trouble(fmt.Sprintf("This bucket is retired: a restore of revision %d into %s has replaced the cluster.", m.Restore.Kept, to),
+				"Name the new bucket in `--bucket`, or under `storage` in the cluster file.")}
 		}
 		return []Finding{trouble(fmt.Sprintf("This bucket is retired: the cluster has moved to %s.", to),
 			"Name the new bucket in `--bucket`, or under `storage` in the cluster file. If the move was interrupted, finish it first.").

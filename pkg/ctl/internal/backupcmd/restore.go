@@ -160,6 +160,10 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if c.Bool("retire-source") && c.String("out") != "" {
 		return nil, command.WrongUse("--retire-source needs a bucket for the new cluster: give --into instead of --out")
 	}
+	if c.Bool("retire-source") && c.Bool("dry-run") {
+		return nil, command.WrongUse("--dry-run can't try --retire-source: leave out either. " +
+			"Without --yes, --retire-source tests both buckets and shows its plan before it asks")
+	}
 	source, _ := c.Target.Settings() // OpenBucket reports an error below
 	if r.into, err = restoreInto(c, source); err != nil {
 		return nil, err
@@ -169,7 +173,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	r.source, r.clusterID = b.Store, b.ClusterID
-	if c.Bool("retire-source") && !c.Bool("dry-run") {
+	if c.Bool("retire-source") {
 		r.confirm = func(notice ...string) error { return c.Confirm(b.ClusterID, notice...) }
 	}
 	past.WarnIfUnproven(c, r.source)

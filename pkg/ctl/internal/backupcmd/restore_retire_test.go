@@ -18,7 +18,7 @@ func TestRetireSource(t *testing.T) {
 	restore := []string{"--at", good, "--into", filepath.Join(dir, "new"), "--retire-source"}
 
 	l.Fails("give --into", "restore", "--at", good, "--out", filepath.Join(dir, "file"), "--retire-source")
-	l.Says(l.Run("restore", append(restore, "--dry-run")...), "dry run")
+	l.Fails("leave out either", "restore", append(restore, "--dry-run")...)
 	_, asked, err := l.Try("restore", restore...)
 	ctltest.WantExit(t, "without an answer", err, ctltest.ExitFailed, "not confirmed")
 	l.Says(asked, "will stop for good", "1 later revision", "Type the cluster's name")

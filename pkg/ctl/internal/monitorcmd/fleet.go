@@ -97,11 +97,18 @@ func readChild(parent *command.Call, name string) (row fleetRow, other string) {
 	return rowOf(name, c.Advice.Line(advice.Netsyctl("status")), result, err), ""
 }
 
+// awaitsRestore reports whether a restore has retired the cluster, and has not finished.
+func awaitsRestore(s *bucket.State) bool {
+	_, err := s.Cluster()
+	retired, ok := errors.AsType[*registry.RetiredError](err)
+	return ok && retired.Cluster.Move.IsUnfinishedRestore()
+}
+
 // notACluster says what a prefix holds in which no cluster is meant to run. It returns "" for all others,
-// including those that are unreadable, or whose cluster.json is lost.
+// including those that are unreadable, whose cluster.json is lost, or whose clients wait for a restore.
 func notACluster(s *bucket.State) (what string) {
 	switch kind := s.Kind(); {
-	case kind == bucket.Retired:
+	case kind == bucket.Retired && !awaitsRestore(s):
 		what = "retired"
 	case kind == bucket.Copy, kind == bucket.MoveTarget:
 		what = "a copy"

@@ -39,6 +39,18 @@ func stoppedTenant(t *testing.T, dir string, change func(*registry.Cluster)) obj
 	return st
 }
 
+func TestStatusOfAllShowsAnInterruptedRestore(t *testing.T) {
+	dir := t.TempDir()
+	stoppedTenant(t, filepath.Join(dir, "other"), nil)
+	for name, published := range map[string]bool{"finished": true, "interrupted": false} {
+		move := registry.Move{To: "x", Restore: registry.Restore{Kept: 1, Origin: 1, Published: published}}
+		stoppedTenant(t, filepath.Join(dir, name), func(c *registry.Cluster) { testutil.Must(t, c.Retire(move)) })
+	}
+	out, err := ctltest.Run(t, "status", "--all", "--bucket", dir)
+	testutil.Equal(t, "the exit status", ctl.ExitStatus(err), ctltest.ExitFailed)
+	testutil.Contains(t, "the table", out, "interrupted  down", "was interrupted", "Not clusters: finished (retired)")
+}
+
 func TestStatusOfAll(t *testing.T) {
 	l := ctltest.NewLab(t) // its nodes don't run, and need a certificate
 	at := func(name string) string { return filepath.Join(l.Dir, name) }
