@@ -32,7 +32,8 @@ func stoppedFindings(s *Observation) []Finding {
 		return nil
 	}
 	return []Finding{trouble("The bucket has no readable snapshot or first chunk from which the cluster could start.",
-		"Put the objects back from the bucket's old versions or from a second bucket, and check its lifecycle rules. The command names what is missing.").
+		"If it has never served, just start it. Otherwise put the objects back from the bucket's old versions or from a second bucket, "+
+			"and check its lifecycle rules. The command names what is missing.").
 		withFix(advice.Netsyctl("bucket", "verify"), "")}
 }
 
