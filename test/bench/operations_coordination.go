@@ -193,8 +193,12 @@ func memberOperations(names ...string) (ops []operation) {
 		ops = append(ops, operation{name, func(s *session) {
 			for range s.scale {
 				// etcd connects to the learner, so the port must be nobody else's. It also derives the id from it, and
-				// never accepts a removed id again.
-				peer, err := net.Listen("tcp", "127.0.0.1:0")
+				// never accepts a removed id again, so the port must be new.
+				addrs, err := freeAddrs(1)
+				if !s.ok(err) {
+					return
+				}
+				peer, err := net.Listen("tcp", addrs[0])
 				if !s.ok(err) {
 					return
 				}
