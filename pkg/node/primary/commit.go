@@ -291,7 +291,7 @@ func answerProven(bs []*batch, err error) {
 	}
 }
 
-// storeNext writes all unstored batches to SQLite in one transaction.
+// storeNext writes all unstored batches to the disk, with one sync.
 func (c *committer) storeNext() {
 	if c.storing || len(c.unstored) == 0 {
 		return
