@@ -58,6 +58,7 @@ type street struct {
 	rand            *rand.Rand
 	admins, tenants *bufconn.Listener
 	readers         sync.WaitGroup // each ends when it has received everything
+	givesUpAfter    time.Duration
 
 	bytes, goroutines int // the most that the clients so far may cost
 }
@@ -75,7 +76,7 @@ func newStreet(b *bubble, seed uint64) *street {
 	a, err := identity.NewAuthorizer("c", Policy(ProfileEtcd), hclog.NewNullLogger(), nil)
 	must(b.T, err)
 	return &street{
-		bubble: b, rand: rand.New(rand.NewPCG(seed, 0)), admins: serve(),
+		bubble: b, rand: rand.New(rand.NewPCG(seed, 0)), admins: serve(), givesUpAfter: time.Hour,
 		tenants: serve(grpc.Creds(roleless{insecure.NewCredentials()}),
 			grpc.UnaryInterceptor(a.UnaryInterceptor()), grpc.StreamInterceptor(a.StreamInterceptor())),
 	}
@@ -146,9 +147,9 @@ func (s *street) checkBounds() {
 	}
 }
 
-// patience returns the context of a client that gives up after an hour.
+// patience returns the context of a client that gives up in the end.
 func (s *street) patience() context.Context {
-	ctx, cancel := context.WithTimeout(s.Context(), time.Hour)
+	ctx, cancel := context.WithTimeout(s.Context(), s.givesUpAfter)
 	s.Cleanup(cancel)
 	return ctx
 }

@@ -22,14 +22,17 @@ const (
 	// watchStallTimeout is how long a watcher's connection may be idle. A ping has the same timeout.
 	watchStallTimeout = 20 * time.Second
 	// watchTurnTimeout is how long a stream of a busy connection may wait for its turn, for each of the connection's
-	// watch streams. A turn is up to 80 KiB: what gRPC has queued before a response, and one frame.
+	// watch streams.
 	watchTurnTimeout = time.Minute
+	// A turn is up to 80 KiB: what gRPC has queued before a response, and one frame.
+	queuedBytes, frameBytes = 64 << 10, 16 << 10
+	turnBytes               = queuedBytes + frameBytes
 )
 
 // hasStalled reports whether a client has stopped reading a stream, given how long the stream and its whole connection
-// have sent nothing, and the connection's watch streams.
-func hasStalled(streamIdle, connectionIdle time.Duration, streams int64) bool {
-	return min(streamIdle, connectionIdle) >= watchStallTimeout || streamIdle >= time.Duration(streams)*watchTurnTimeout
+// have shown no progress, and how many turns of the connection's watch streams that may take.
+func hasStalled(streamIdle, connectionIdle time.Duration, turns int64) bool {
+	return min(streamIdle, connectionIdle) >= watchStallTimeout || streamIdle >= time.Duration(turns)*watchTurnTimeout
 }
 
 // A watchSender writes the responses of one stream, and follows its client's progress.
@@ -42,6 +45,7 @@ type watchSender struct {
 	blocked atomic.Bool  // it waits for the transport
 	movedAt atomic.Int64 // the time since opened at which the transport last took something
 	rivals  atomic.Int64 // the connection's watch streams at that time
+	step    atomic.Int64 // the markStep of the current message
 	sent    atomic.Int64 // bytes
 }
 
@@ -140,7 +144,7 @@ func (s *watchSender) Stalled() time.Duration {
 	if s.conn != nil {
 		connectionIdle, streams = s.conn.Idle(), max(s.rivals.Load(), s.conn.Watches.Load())
 	}
-	if !hasStalled(idle, connectionIdle, streams) {
+	if !hasStalled(idle, connectionIdle, streams*turnsToMark(s.step.Load())) {
 		return 0
 	}
 	return idle
@@ -163,10 +167,18 @@ type watchMessage struct {
 	written chan struct{} // closed once gRPC has freed the encoding
 }
 
-// watchProgressBytes is half of a frame, so that each full frame that gRPC writes contains a mark.
-const watchProgressBytes = 8 << 10
+// maxMarks bounds the marks of a message. Streams share its encoding, but each has its own marks, which no budget counts.
+const maxMarks = 128
+
+// markStep returns the least distance between the marks of a message. Up to 1 MiB, each full frame contains a mark.
+func markStep(size int) int { return max(frameBytes/2, size/maxMarks) }
+
+// turnsToMark returns how many turns a stream may need to reach its next mark, which is up to two steps away.
+func turnsToMark(step int64) int64 { return (queuedBytes + 2*step + turnBytes - 1) / turnBytes }
 
 // follow makes the buffers of m's encoding report their progress.
 func (m *watchMessage) follow(data mem.BufferSlice) mem.BufferSlice {
-	return marked(data, watchProgressBytes, func(int64) { m.sender.moved() }, func() { close(m.written) })
+	step := markStep(data.Len())
+	m.sender.step.Store(int64(step))
+	return marked(data, step, func(int64) { m.sender.moved() }, func() { close(m.written) })
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/protoadapt"
 	"pgregory.net/rapid"
 
@@ -132,16 +134,39 @@ func TestStalledWatchersMakeRoom(t *testing.T) {
 
 // A value is one buffer, which a slow link takes minutes to carry.
 func TestFramesCountAsProgress(t *testing.T) {
-	inBubble(t, watch.Options{BudgetBytes: 1 << 20, RingEvents: 1}, func(b *bubble) {
-		const clients, rate = 4, 2000 // the last one waits
-		s := newStreet(b, 0)
-		s.writeDistinct(clients, 1e6)
-		for i := range clients {
-			stream := s.open(s.dial(s.admins, rate, 1), wholePast(i))
-			s.readers.Go(func() { s.expect(stream, 1, time.Hour) })
+	for _, megabytes := range []int{1, 15} { // the marks of the larger one are over a minute apart
+		inBubble(t, watch.Options{BudgetBytes: 1 << 20, RingEvents: 1}, func(b *bubble) {
+			const clients, rate = 4, 1800 // the last one waits
+			s := newStreet(b, 0)
+			s.givesUpAfter = time.Duration(megabytes) * time.Hour
+			s.writeDistinct(clients, megabytes*1e6)
+			for i := range clients {
+				stream := s.open(s.dial(s.admins, rate, 1), wholePast(i))
+				s.readers.Go(func() { s.expect(stream, 1, s.givesUpAfter) })
+			}
+			s.readers.Wait()
+		})
+	}
+}
+
+// A fleet of watchers shares a large revision, so what each of them adds must not grow with it.
+func TestMarksOfALargeMessageAreFew(t *testing.T) {
+	block := mem.SliceBuffer(make([]byte, 1<<20))
+	allocations := func(blocks int) float64 {
+		data := slices.Repeat(mem.BufferSlice{block}, blocks)
+		return testing.AllocsPerRun(1, func() { (&watchMessage{sender: &watchSender{}}).follow(data) })
+	}
+	if small, large := allocations(1), allocations(48); large > 2*small {
+		t.Errorf("a stream allocates %v objects for 48 MiB, and %v for 1 MiB", large, small)
+	}
+}
+
+func TestTurnsToMark(t *testing.T) {
+	for size, want := range map[int]int64{1: 1, 1 << 20: 1, 2 << 20: 2, 32 << 20: 8} {
+		if got := turnsToMark(int64(markStep(size))); got != want {
+			t.Errorf("a message of %d bytes: got %d, want %d", size, got, want)
 		}
-		s.readers.Wait()
-	})
+	}
 }
 
 func TestHasStalled(t *testing.T) {
