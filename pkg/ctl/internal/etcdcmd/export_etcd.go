@@ -83,8 +83,8 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		members = recordedMembers(doc.Cutover)
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: !c.Bool("keep-revisions")}
-	if !ex.jump && at == (replay.Moment{}) && doc.Kind == registry.KindCluster {
-		if err := ex.checkStopped(c.Context, doc.Cluster); err != nil {
+	if !ex.jump && at == (replay.Moment{}) {
+		if err := ex.checkEnded(c.Context, doc.Cluster); err != nil {
 			return nil, err
 		}
 	}
@@ -117,7 +117,22 @@ type etcdExport struct {
 	jump bool // the printed commands make revisions jump
 }
 
-// checkStopped refuses --keep-revisions for a cluster whose clients may see later revisions than its bucket has. The
+// checkEnded refuses --keep-revisions if clients may see later revisions than the bucket has. etcd would hand those out again.
+func (ex *etcdExport) checkEnded(ctx context.Context, cluster registry.Cluster) error {
+	state := bucket.Inspect(ctx, ex.Store)
+	switch kind := state.Kind(); {
+	case state.Err() != nil:
+		return state.Err()
+	case kind == bucket.Cluster:
+		return ex.checkStopped(ctx, cluster)
+	case kind == bucket.Seeded: // it has never had a client
+		return nil
+	}
+	return fmt.Errorf("%s is not a cluster's own bucket, but a copy of Netsy's or etcd's data, so clients may have seen later revisions than the file would have: "+
+		"leave out --keep-revisions, or name the last revision that they have seen with --at", ex.Store)
+}
+
+// checkStopped returns an error unless a cluster's bucket has all its writes. The
 // last node that stops cleanly uploads all writes and ends mode quorum. Only a missing registration shows that it has stopped.
 func (ex *etcdExport) checkStopped(ctx context.Context, cluster registry.Cluster) error {
 	nodes, unreadable, err := ex.Registry.NewNodeList().Refresh(ctx)

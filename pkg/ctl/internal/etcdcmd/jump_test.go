@@ -99,6 +99,10 @@ func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
 	l.Write("a", "1")
 	args := []string{"--keep-revisions", "--out", filepath.Join(t.TempDir(), "etcd.db")}
 	l.Fails("stop all nodes", "export etcd", args...)
+	backup := t.TempDir()
+	l.Run("backup", "--into", backup)
+	_, err := ctltest.Run(t, append([]string{"export", "etcd", "--bucket", backup}, args...)...)
+	ctltest.WantExit(t, "the export of a backup", err, 1, "not a cluster's own bucket")
 	testutil.Must(t, l.Cluster.Close())
 	l.Fails("cluster forget", "export etcd", args...)
 	reg := registry.New(l.Cluster.Store(), "dev-cluster") // a development cluster's nodes stay registered
