@@ -33,5 +33,5 @@ func (proc *process) adviseInit(err error) error {
 		create = append(create, "--encryption-key", key)
 	}
 	return fmt.Errorf("%w. If your cluster exists, check the bucket's name and prefix; if they are right, see docs/guides/lost-bucket.md. "+
-		"Only for a new, empty cluster, run this once: %s", err, advice.Fixed(proc.ClusterFlags()...).Line(create))
+		"To replace an etcd, first follow it, import it or start the cutover. Only for a new, empty cluster, run this once: %s", err, advice.Fixed(proc.ClusterFlags()...).Line(create))
 }

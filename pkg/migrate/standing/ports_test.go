@@ -99,8 +99,8 @@ func TestEtcdsPortIsReportedWithItsFlag(t *testing.T) {
 func TestMemberWithoutAnIDIsNotRecognized(t *testing.T) {
 	testutil.RealTime(t)
 	port := portAt(serveMetrics(t, etcdMetrics, nil), true)
-	if err := port.rehearse(t.Context(), []registry.Member{{Name: "e1"}}); !strings.Contains(fmt.Sprint(err), "upgrade the follower") {
-		t.Errorf("got %v, want the advice to upgrade the follower", err)
+	if err := port.rehearse(t.Context(), []registry.Member{{Name: "e1"}}); !strings.Contains(fmt.Sprint(err), "restart the follower") {
+		t.Errorf("got %v, want the advice to restart the follower", err)
 	}
 }
 
