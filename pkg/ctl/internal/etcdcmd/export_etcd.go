@@ -84,7 +84,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: !c.Bool("keep-revisions")}
 	if !ex.jump && at == (replay.Moment{}) {
-		if err := ex.checkEnded(c.Context, doc.Cluster); err != nil {
+		if err := ex.checkStopped(c.Context, doc.Cluster); err != nil {
 			return nil, err
 		}
 	}
@@ -117,24 +117,17 @@ type etcdExport struct {
 	jump bool // the printed commands make revisions jump
 }
 
-// checkEnded refuses --keep-revisions if clients may see later revisions than the bucket has. etcd would hand those out again.
-func (ex *etcdExport) checkEnded(ctx context.Context, cluster registry.Cluster) error {
+// checkStopped refuses --keep-revisions if clients may see later revisions than the bucket has. The last node that stops
+// cleanly uploads all writes and ends mode quorum. Only a missing registration shows that it has stopped.
+func (ex *etcdExport) checkStopped(ctx context.Context, cluster registry.Cluster) error {
 	state := bucket.Inspect(ctx, ex.Store)
 	switch kind := state.Kind(); {
 	case state.Err() != nil:
 		return state.Err()
-	case kind == bucket.Cluster:
-		return ex.checkStopped(ctx, cluster)
-	case kind == bucket.Seeded: // it has never had a client
-		return nil
+	case kind != bucket.Cluster: // the original of a copy, a file or a followed bucket may have gone on
+		return fmt.Errorf("%s has no cluster of its own, so clients may have seen later revisions than the file would have: "+
+			"leave out --keep-revisions, or name the last revision that they have seen with --at", ex.Store)
 	}
-	return fmt.Errorf("%s is not a cluster's own bucket, but a copy of Netsy's or etcd's data, so clients may have seen later revisions than the file would have: "+
-		"leave out --keep-revisions, or name the last revision that they have seen with --at", ex.Store)
-}
-
-// checkStopped returns an error unless a cluster's bucket has all its writes. The
-// last node that stops cleanly uploads all writes and ends mode quorum. Only a missing registration shows that it has stopped.
-func (ex *etcdExport) checkStopped(ctx context.Context, cluster registry.Cluster) error {
 	nodes, unreadable, err := ex.Registry.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return err

@@ -85,13 +85,17 @@ func TestEachExportJumpsAboveEarlierRestores(t *testing.T) {
 func TestExportJumpsUnlessRevisionsAreKept(t *testing.T) {
 	config, _ := ctltest.EmptyBucket(t)
 	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a"), "--config", config)
-	for flag, jumps := range map[string]bool{"--keep-revisions=false": true, "--keep-revisions": false} {
-		var r etcdcmd.ExportResult
-		out := filepath.Join(t.TempDir(), "etcd.db")
-		testutil.Must(t, ctltest.RunJSON(t, &r, "export", "etcd", "--config", config, "--out", out, flag, "-o", "json"))
-		testutil.Equal(t, flag+": whether etcd begins a billion higher", r.Restore.Bump >= 1e9, jumps)
-		testutil.Equal(t, flag+": whether the command compacts", strings.Contains(r.Restore.Commands[0].Command, "--mark-compacted"), jumps)
+	_, err := ctltest.Run(t, "export", "etcd", "--config", config, "--out", filepath.Join(t.TempDir(), "etcd.db"), "--keep-revisions")
+	ctltest.WantExit(t, "keeping the revisions of an import, whose etcd may have gone on", err, 1, "--at")
+	export := func(jumps bool, flags ...string) (r etcdcmd.ExportResult) {
+		args := []string{"export", "etcd", "--config", config, "--out", filepath.Join(t.TempDir(), "etcd.db"), "-o", "json"}
+		testutil.Must(t, ctltest.RunJSON(t, &r, append(args, flags...)...))
+		testutil.Equal(t, fmt.Sprint(flags, ": whether etcd begins a billion higher"), r.Restore.Bump >= 1e9, jumps)
+		testutil.Equal(t, fmt.Sprint(flags, ": whether the command compacts"), strings.Contains(r.Restore.Commands[0].Command, "--mark-compacted"), jumps)
+		return r
 	}
+	last := export(true).Revision
+	export(false, "--keep-revisions", "--at", fmt.Sprint(last))
 }
 
 func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
@@ -102,7 +106,7 @@ func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
 	backup := t.TempDir()
 	l.Run("backup", "--into", backup)
 	_, err := ctltest.Run(t, append([]string{"export", "etcd", "--bucket", backup}, args...)...)
-	ctltest.WantExit(t, "the export of a backup", err, 1, "not a cluster's own bucket")
+	ctltest.WantExit(t, "the export of a backup", err, 1, "no cluster of its own")
 	testutil.Must(t, l.Cluster.Close())
 	l.Fails("cluster forget", "export etcd", args...)
 	reg := registry.New(l.Cluster.Store(), "dev-cluster") // a development cluster's nodes stay registered
