@@ -12,21 +12,11 @@ life() {
     documented "$step"
   done
 
-  # The release's page served plain text from emptyDirs.
-  write_values "$2"
-  sed -i 's/tlsSecret: .*/plainText: true/' my-values.yaml
-  ln -s "$RELEASED_SOURCE/deploy" deploy
-  documented 'helm install'
-  connect_with --endpoints "$(service_address):2379"
+  install_release "$2"
   touch acknowledged
   keep_writing &
   check 3 'the installation'
-
-  ln -sfn "$SOURCE/deploy" deploy
-  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values' \
-    --set networkPolicy.enabled=true --set nodes.persistence.enabled=false # the changelog's steps
-  check 3 'the upgrade'
-  [ "$(k get pods prod-netsy-{0,1,2} -o jsonpath='{..containers[0].image}' | grep -o v1.2.4 | wc -l)" = 3 ]
+  upgrade --set nodes.persistence.enabled=false
 
   for pod in $(k get pods -l 'app.kubernetes.io/component in (node, elector)' -o jsonpath='{.items[*].metadata.name}'); do
     evict "$pod"
@@ -45,7 +35,7 @@ life() {
   helm uninstall prod --namespace "$ns"
   await is_empty
   write_values "$2"
-  add_volumes
+  add_volumes 0 1 2
   documented 'helm install' --set image.tag=v1.2.4
   echo "$(service_address) prod-netsy.$ns.svc" >> /etc/hosts
   stranger=(--endpoints "https://prod-netsy.$ns.svc:2379" --cacert certs/ca.crt)
@@ -57,8 +47,48 @@ life() {
 
   k delete pods -l app.kubernetes.io/component=node --force --grace-period=0
   check 3 'the death of all nodes'
+
+  helm uninstall prod --namespace "$ns"
+  await is_empty
+  k delete pvc --all
+  add_volumes 0 1 2
+  install_release "$2" --set nodes.persistence.enabled=true
+  check 3 'the installation with claims'
+  upgrade
+  roll_back
   kill $!
   trap - EXIT
+}
+
+# install_release WITH_ELECTOR FLAG... follows the release's page, which served plain text from emptyDirs.
+install_release() {
+  write_values "$1"
+  sed -i 's/tlsSecret: .*/plainText: true/' my-values.yaml
+  ln -sfn "$RELEASED_SOURCE/deploy" deploy
+  documented 'helm install' "${@:2}"
+  connect_with --endpoints "$(service_address):2379"
+}
+
+# upgrade FLAG... takes the changelog's steps from the release to this version.
+upgrade() {
+  ln -sfn "$SOURCE/deploy" deploy
+  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values' \
+    --set networkPolicy.enabled=true "$@"
+  check 3 'the upgrade'
+  all_run v1.2.4
+}
+
+roll_back() {
+  local i
+  documented 'helm rollback'
+  for i in 2 1 0; do
+    await refuses_its_disk "prod-netsy-$i"
+    await is_healthy $(((i + 1) % 3))
+    k delete "pvc/data-prod-netsy-$i" "pod/prod-netsy-$i"
+    add_volumes $i
+  done
+  check 3 'the rollback'
+  all_run v1.2.3
 }
 
 start_s3

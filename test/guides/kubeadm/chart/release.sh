@@ -20,11 +20,12 @@ cluster: {snapshot: {threshold_age_minutes: 1}}
 END
 }
 
-# add_volumes stands in for a StorageClass: it gives each node's claim a directory on one machine.
+# add_volumes NODE... stands in for a StorageClass: it gives each node's next claim an empty directory on one machine.
 add_volumes() {
   local i
-  for i in 0 1 2; do
-    on "cp-$((i + 1))" "mkdir -p /var/lib/volumes/$ns"
+  for i; do
+    kubectl delete persistentvolume "$ns-$i" --ignore-not-found
+    on "cp-$((i + 1))" "rm -rf /var/lib/volumes/$ns; mkdir -p /var/lib/volumes/$ns"
     kubectl create -f - << END
 apiVersion: v1
 kind: PersistentVolume
@@ -63,7 +64,9 @@ keep_writing() {
 has_written() { (($(wc -l < acknowledged) >= $1)); }
 read_all() { client get --prefix w- | jq -r '.kvs[] | "\(.key | @base64d) \(.value | @base64d) \(.mod_revision)"' > stored; }
 has_pods() { [ "$(k get pods -l app.kubernetes.io/component=node -o name | wc -l)" = "$1" ]; }
-is_healthy() { k exec prod-netsy-0 -- netsyctl status | grep ^healthy || ! sleep 5; }
+is_healthy() { k exec "prod-netsy-${1-0}" -- netsyctl status | grep ^healthy || ! sleep 5; }
+all_run() { [ "$(k get pods prod-netsy-{0,1,2} -o jsonpath='{..containers[0].image}' | grep -o "$1" | wc -l)" = 3 ]; }
+refuses_its_disk() { k logs "$1" | grep 'written by a newer version'; }
 uid() { k get pod "$1" --ignore-not-found -o jsonpath='{.metadata.uid}'; }
 is_replaced() { [ "$(uid "$1")" != "$2" ]; }
 
