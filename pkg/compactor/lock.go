@@ -20,6 +20,10 @@ const LockKey = "leader/compactor.json"
 // lockWaitTimeout is how long a pass waits for the lock. It is long enough for a dead holder's lock to go stale.
 const lockWaitTimeout = leaderlock.DefaultTimeout + 4*time.Second
 
+// lockOverstay is how long a pass goes on while it can't renew the lock. Behind a rate limit, a merge's own reads crowd
+// out most renewals, and a pass that stopped for that would never finish.
+const lockOverstay = time.Minute
+
 var (
 	errBusy = errors.New("compactor: another compactor has the lock")
 	errLost = errors.New("compactor: the lock was lost")
@@ -36,7 +40,7 @@ func (l quiet) Info(msg string, args ...any) { l.Debug(msg, args...) }
 func (c *Compactor) locked(ctx context.Context, p *pass) error {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: c.o.Store, Keys: encryption.Of(c.o.Store), Key: LockKey, ClusterID: c.o.ClusterID,
-		LeaderID: c.leaderID, Logger: quiet{c.logger.Named("lock")},
+		LeaderID: c.leaderID, Overstay: lockOverstay, Logger: quiet{c.logger.Named("lock")},
 	})
 	if err != nil {
 		return err

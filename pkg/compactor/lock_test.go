@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +89,7 @@ func TestLockLost(t *testing.T) {
 		release := w.hold()
 		time.Sleep(time.Second)
 		close(stuck)
+		time.Sleep(time.Second) // the next renewal finds the successor
 		close(slow)
 		wg.Wait()
 		release()
@@ -96,6 +98,31 @@ func TestLockLost(t *testing.T) {
 		}
 		w.check(w.mem)
 	})
+}
+
+func TestPassOutlastsRefusedRenewals(t *testing.T) {
+	for refusedFor, finishes := range map[time.Duration]bool{lockOverstay: true, 2 * lockOverstay: false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := build(t, "RWSWSW")
+			var refusing atomic.Bool
+			refuse := fault.Fail(objectstore.ErrUnavailable)
+			store := fault.New(w.mem, func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+				if r.Key == LockKey && refusing.Load() {
+					return refuse(ctx, r, next)
+				}
+				return next(ctx, r)
+			})
+			store.Inject(fault.Once(fault.Ops("chunks/", "delete"), fault.Hook(func(*fault.Request) {
+				refusing.Store(true)
+				time.Sleep(refusedFor)
+				refusing.Store(false)
+			})))
+			r, err := w.compactor(func(o *Options) { o.Store = store }).Once(w.ctx())
+			if finished := err == nil && r.Outcome == Done; finished != finishes {
+				t.Errorf("with renewals refused for %v: got %+v, %v", refusedFor, r, err)
+			}
+		})
+	}
 }
 
 // An unavailable store is reported as an error, and not as Busy.

@@ -67,6 +67,10 @@ type Options struct {
 	RenewEvery time.Duration // also the waiters' polling interval when they can't probe
 	Timeout    time.Duration // time without a renewal after which waiters take over
 
+	// Overstay lets the callback run for this much longer while renewals fail, unless they show a successor. It may then
+	// run beside that successor, so this is only for a lock that avoids duplicate work. MayAct ignores it.
+	Overstay time.Duration
+
 	Logger hclog.Logger // optional
 }
 

@@ -36,10 +36,10 @@ func (r *renewal) renewed(sent time.Time) {
 		r.l.deputies.known(r.held.Standby)
 	}
 	r.l.mu.Unlock()
-	left := limitOf(r.l.o.Timeout) - elapsed(sent, time.Now())
+	left := limitOf(r.l.o.Timeout) + r.l.o.Overstay - elapsed(sent, time.Now())
 	if r.expiry == nil {
 		r.expiry = time.AfterFunc(left, func() {
-			r.end(fmt.Errorf("%w: %s could not be renewed within %v", ErrLost, r.l.o.Key, r.l.o.Timeout))
+			r.end(fmt.Errorf("%w: %s could not be renewed within %v", ErrLost, r.l.o.Key, r.l.o.Timeout+r.l.o.Overstay))
 		})
 		return
 	}
