@@ -88,7 +88,7 @@ func (p *Port) rehearse(ctx context.Context, members []registry.Member) error {
 		return nil
 	case h.kind == holderEtcd:
 		return fmt.Errorf("%s: %s is in use by the etcd member %x, which the bucket doesn't list among the migrated ones: "+
-			"if that member is migrated, restart the follower, and check that all followers and netsyctl have this version; "+
+			"if that member is migrated, restart the follower, and check that all followers and the cutover's command have this version; "+
 			"otherwise name another port in %s", p.Setting, p.Address, h.member, p.flag())
 	}
 	return err
