@@ -24,7 +24,7 @@ var ErrNotUploaded = errors.New("the result lacks acknowledged writes")
 const (
 	// uploadTime is allowed for an upload that is due, if no node says what to wait for.
 	uploadTime = 2 * time.Second
-	// uploadPatience is allowed for the upload of a known revision, and bounds a blind wait. It outlasts an election.
+	// uploadPatience is allowed for the upload of a known revision. It outlasts an election.
 	uploadPatience = 30 * time.Second
 	uploadPoll     = 500 * time.Millisecond
 )
@@ -45,7 +45,7 @@ func AwaitUploads(c *command.Call, st objectstore.Store, clusterID string) Uploa
 	}
 	acknowledged, err := u.acknowledged(c.Context)
 	if err != nil {
-		u.waitBlindly(c.Context)
+		u.waitBlindly(c.Context, "")
 		return Uploads{Warnings: OnNodesOnly(u.cluster)}
 	}
 	return Uploads{Missing: u.awaitRevision(c.Context, acknowledged)}
@@ -62,7 +62,7 @@ func AwaitTarget(c *command.Call, st objectstore.Store, clusterID string, to rep
 		return
 	}
 	if _, err := u.acknowledged(c.Context); err != nil {
-		u.waitBlindly(c.Context)
+		u.waitBlindly(c.Context, "; if all nodes are dead, interrupt this, and give --at a revision instead")
 	}
 }
 
@@ -122,10 +122,9 @@ func (u *uploader) acknowledged(ctx context.Context) (record.Revision, error) {
 func (u *uploader) timeLeft() time.Duration { return time.Until(u.began.Add(u.delay + uploadTime)) }
 
 // waitBlindly gives a Primary that can't be asked, as with read-only credentials, the time in which it uploads anyway.
-// It doesn't wait for an upload that is due much later: the nodes may be dead, and the operator in the middle of a restore.
-func (u *uploader) waitBlindly(ctx context.Context) {
-	if left := u.timeLeft(); u.hasNodes && 0 < left && left <= uploadPatience {
-		u.step("waiting %v for the last writes to reach the bucket, because no node can be asked", left.Round(time.Second))
+func (u *uploader) waitBlindly(ctx context.Context, wayOut string) {
+	if left := u.timeLeft(); u.hasNodes && left > 0 {
+		u.step("waiting %v for the last writes to reach the bucket, because no node can be asked%s", left.Round(time.Second), wayOut)
 		_ = wait.For(ctx, left) // the command's next request reports a cancellation
 	}
 }
@@ -151,7 +150,7 @@ func (u *uploader) awaitRevision(ctx context.Context, rev record.Revision) error
 	}
 }
 
-// OnNodesOnly warns of the writes that a cluster has acknowledged but not uploaded, for a result that no node has
+// OnNodesOnly warns of the writes that a cluster has acknowledged but failed to upload, for a result that no node has
 // confirmed. The cluster document c must have been read before the log.
 func OnNodesOnly(c registry.Cluster) (warnings []string) {
 	if c.Durability.Mode != registry.ModeQuorum {
@@ -161,5 +160,5 @@ func OnNodesOnly(c registry.Cluster) (warnings []string) {
 	if l := c.Durability.Alone(); l != nil {
 		holder = fmt.Sprintf("%s acknowledges from its own disk", l.Node.NodeID)
 	}
-	return []string{holder + ", and no node could be asked: writes that have not reached the bucket are left out"}
+	return []string{holder + ", and no node could be asked: writes that a failure kept from reaching the bucket are left out"}
 }

@@ -28,17 +28,3 @@ func TestAwaitRevision(t *testing.T) {
 		})
 	}
 }
-
-func TestBlindWaitIsShort(t *testing.T) {
-	for delay, want := range map[time.Duration]time.Duration{
-		5 * time.Second: 7 * time.Second, 28 * time.Second: 30 * time.Second, 29 * time.Second: 0, time.Hour: 0,
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			u := uploader{step: t.Logf, began: time.Now(), delay: delay, hasNodes: true}
-			u.waitBlindly(t.Context())
-			if waited := time.Since(u.began); waited != want {
-				t.Errorf("with uploads every %v: it waited %v, want %v", delay, waited, want)
-			}
-		})
-	}
-}
