@@ -25,8 +25,8 @@ const (
 	// watch streams.
 	watchTurnTimeout = time.Minute
 	// A turn is up to 80 KiB: what gRPC has queued before a response, and one frame.
-	queuedBytes, frameBytes = 64 << 10, 16 << 10
-	turnBytes               = queuedBytes + frameBytes
+	turnBytes  = smallAnswer + frameBytes
+	frameBytes = 16 << 10
 )
 
 // hasStalled reports whether a client has stopped reading a stream, given how long the stream and its whole connection
@@ -174,7 +174,7 @@ const maxMarks = 128
 func markStep(size int) int { return max(frameBytes/2, size/maxMarks) }
 
 // turnsToMark returns how many turns a stream may need to reach its next mark, which is up to two steps away.
-func turnsToMark(step int64) int64 { return (queuedBytes + 2*step + turnBytes - 1) / turnBytes }
+func turnsToMark(step int64) int64 { return (smallAnswer + 2*step + turnBytes - 1) / turnBytes }
 
 // follow makes the buffers of m's encoding report their progress.
 func (m *watchMessage) follow(data mem.BufferSlice) mem.BufferSlice {
