@@ -105,13 +105,8 @@ func TestPassOutlastsRefusedRenewals(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := build(t, "RWSWSW")
 			var refusing atomic.Bool
-			refuse := fault.Fail(objectstore.ErrUnavailable)
-			store := fault.New(w.mem, func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-				if r.Key == LockKey && refusing.Load() {
-					return refuse(ctx, r, next)
-				}
-				return next(ctx, r)
-			})
+			isRefused := func(r *fault.Request) bool { return r.Key == LockKey && refusing.Load() }
+			store := fault.New(w.mem, fault.If(isRefused, fault.Fail(objectstore.ErrUnavailable)))
 			store.Inject(fault.Once(fault.Ops("chunks/", "delete"), fault.Hook(func(*fault.Request) {
 				refusing.Store(true)
 				time.Sleep(refusedFor)
