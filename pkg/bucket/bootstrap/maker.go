@@ -16,6 +16,12 @@ func Maker(command string, epoch record.Epoch) string {
 	return fmt.Sprintf("%s%s%d", command, afterEpoch, epoch)
 }
 
+// EndsWithJump reports whether a snapshot with the given leader id and last epoch ends with the jump of the command that
+// wrote it. Only a jump brings the records to the epoch that Maker has encoded.
+func EndsWithJump(maker string, last record.Epoch) bool {
+	return strings.Contains(maker, afterEpoch) && afterMaker(record.Pos{Epoch: last}, maker).Epoch == last
+}
+
 // afterMaker raises last.Epoch to the epoch that the function Maker has encoded in the given leader id, if the id
 // contains an epoch.
 func afterMaker(last record.Pos, maker string) record.Pos {

@@ -14,6 +14,9 @@ type Past struct {
 	Revision record.Revision // the highest that is known
 	Epoch    record.Epoch    // the highest that is known
 	Written  time.Time       // when the history last grew; zero if unknown
+	InFile   bool            // the history is a file, to which no cluster can write
+
+	jumpEnd record.Revision // of the jump with which the history ends, or zero
 }
 
 // With returns a copy of p whose revision and epoch are at least those of pos.
@@ -69,6 +72,11 @@ func (p Past) revisionAbove(now time.Time) (record.Revision, error) {
 	written := p.Written
 	if written.IsZero() || written.After(now) {
 		written = now
+	}
+	// A file's own jump has the margin and the steps already. With another step, a later restore of the bucket from
+	// which the file was made would end two billion lower.
+	if p.InFile && p.jumpEnd == p.Revision {
+		return p.Revision + max(clockRevision(now)-clockRevision(written), revisionsPerSecond), nil
 	}
 	shortfall := max(p.Revision+jumpMargin-clockRevision(written), 0)
 	steps := (shortfall + jumpStep - 1) / jumpStep

@@ -77,7 +77,7 @@ func TestJumpKeepsItsMarginWithoutATrueDate(t *testing.T) {
 
 // An operator may have bumped a followed etcd beyond the limit of a jump in Netsy. It must still be restorable as an etcd.
 func TestJumpTargetOfEtcdHasNoLimit(t *testing.T) {
-	if got, err := JumpTarget(t.Context(), memstore.New(nil), 4e12); err != nil || got < 4e12+jumpMargin {
+	if got, err := JumpTarget(t.Context(), memstore.New(nil), Past{Revision: 4e12}); err != nil || got < 4e12+jumpMargin {
 		t.Errorf("got %d (error: %v), want a margin above 4e12", got, err)
 	}
 }
@@ -100,8 +100,70 @@ func TestSecondRestoreOfAClusterThatHasJumped(t *testing.T) {
 	})
 }
 
+// A nightly file is restored, and an hour later the bucket from which it was made, or the other way round. The second
+// cluster must clear the first one's writes, whether or not the bucket's own history is ahead of the clock.
+func TestRestoreOfAFileAndOfItsBucket(t *testing.T) {
+	for _, hasJumped := range []bool{false, true} {
+		for _, keepRevisions := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(clockStart.AddDate(1, 0, 0)))
+				original := Options{Source: buckettest.Long(t).Store, Target: Target{Revision: 17}, Jump: true}
+				if hasJumped {
+					st, c, _, _ := begun(t, original)
+					original.Source, original.Target.Revision = st, c.Origin
+				}
+				nightly := original
+				nightly.Jump = !keepRevisions
+				st, made, _ := published(t, nightly)
+				file := Options{Source: st, Target: Target{Revision: made.Last.Revision}, Jump: true, Past: Past{InFile: true}}
+				seen := made.Last.Revision // by a cluster that has begun with the file itself
+				for i, o := range []Options{file, original, file, file} {
+					time.Sleep(time.Hour)
+					_, next, _, _ := begun(t, o)
+					if seen += 3600 * 1000; next.Origin <= seen {
+						t.Errorf("jumped %v, kept revisions %v: restore %d begins at %d, want more than %d", hasJumped, keepRevisions, i, next.Origin, seen)
+					}
+					seen = next.Origin
+				}
+			})
+		}
+	}
+}
+
+func TestJumpFromAFileThatHasJumped(t *testing.T) {
+	written := clockStart.AddDate(1, 0, 0)
+	end := clockRevision(written) + jumpStep
+	for _, c := range []struct {
+		name string
+		seen record.Revision
+		wait time.Duration
+		want record.Revision
+	}{
+		{"an hour later", end, time.Hour, end + 3600*revisionsPerSecond},
+		{"at once", end, 0, end + revisionsPerSecond},
+		{"by a clock that is behind", end, -time.Hour, end + revisionsPerSecond},
+		{"clients have seen more elsewhere", end + 1, 0, end + jumpStep},
+	} {
+		got, err := Past{Revision: c.seen, Written: written, InFile: true, jumpEnd: end}.revisionAbove(written.Add(c.wait))
+		if err != nil || got != c.want {
+			t.Errorf("%s: got %d (error: %v), want %d", c.name, got, err, c.want)
+		}
+	}
+}
+
 // begun restores into a new bucket, and returns the bucket and the initial cluster.json that an elector creates there.
 func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result, []record.Record) {
+	t.Helper()
+	into, res, recs := published(t, o)
+	c, err := bootstrap.New(bootstrap.Options{Store: into, Registry: registry.New(into, "demo"), Snapshots: snapshot.New(into, snapshot.Options{})}).EnsureCluster(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return into, c, res, recs
+}
+
+// published restores into a new bucket, which then holds only the snapshot, as a file does.
+func published(t *testing.T, o Options) (objectstore.Store, Result, []record.Record) {
 	t.Helper()
 	d, res, err := Make(t.Context(), o)
 	if err != nil {
@@ -113,15 +175,10 @@ func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result
 		t.Fatal(err)
 	}
 	into := memstore.New(nil)
-	snapshots := snapshot.New(into, snapshot.Options{})
-	if _, err := snapshots.Publish(t.Context(), d, nil); err != nil {
+	if _, err := snapshot.New(into, snapshot.Options{}).Publish(t.Context(), d, nil); err != nil {
 		t.Fatal(err)
 	}
-	c, err := bootstrap.New(bootstrap.Options{Store: into, Registry: registry.New(into, "demo"), Snapshots: snapshots}).EnsureCluster(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return into, c, res, recs
+	return into, res, recs
 }
 
 // For every target revision, the restored state is correct, and the cluster starts above every revision that the source

@@ -35,7 +35,7 @@ type Options struct {
 
 	Auth Auth
 	Jump bool // end the snapshot with a jump
-	Past Past // positions that the source's cluster has used beyond those in its data files
+	Past Past // what is known of the source beyond its data files
 
 	// JumpTo, unless it is zero, is the end of the jump that an earlier attempt has chosen.
 	JumpTo record.Pos
@@ -95,8 +95,7 @@ func Make(ctx context.Context, o Options) (_ *snapshot.Draft, _ Result, err erro
 		return nil, Result{}, err
 	}
 	later := read.Next != nil || end.reached > kept.Revision
-	past := o.Past.With(end.Pos)
-	past.Written = end.written
+	past := end.past(o.Past)
 	var d *snapshot.Draft
 	if maker := bootstrap.Maker(leaderID, past.EpochAbove(now)); o.Jump && o.JumpTo != (record.Pos{}) {
 		d, err = seed.JumpTo(maker, o.JumpTo)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/bootstrap"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -17,6 +18,7 @@ type extent struct {
 	record.Pos                 // of the last record, unless its object is unreadable
 	reached    record.Revision // a revision that certainly exists
 	written    time.Time       // when the last object was made
+	jumpEnd    record.Revision // as in Past
 }
 
 // furthest returns the extent of a bucket, and the later of the local time and the store's time. Unlike
@@ -57,6 +59,9 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 		end.Pos = record.Pos{Epoch: h.Epoch, Revision: last.Revision + record.Revision(max(h.RecordsCount-1, 0))}
 	default:
 		end.Epoch = h.Epoch
+		if bootstrap.EndsWithJump(h.LeaderID, h.Epoch) {
+			end.jumpEnd = last.Revision
+		}
 	}
 	if !h.CreatedAt.IsZero() { // unlike the object's date, it is the same in a copy of the bucket
 		end.written = h.CreatedAt
@@ -64,12 +69,18 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 	return end, now, nil
 }
 
-// JumpTarget returns the revision at which an etcd begins that replaces a bucket's cluster. The history is known to have
-// reached the given revision. Unlike a node, etcd has no limit on revisions that a jump could approach.
-func JumpTarget(ctx context.Context, st objectstore.Store, reached record.Revision) (record.Revision, error) {
+// past adds the extent to what else is known of the history.
+func (e extent) past(known Past) Past {
+	known.Written, known.jumpEnd = e.written, e.jumpEnd
+	return known.With(e.Pos)
+}
+
+// JumpTarget returns the revision at which an etcd begins that replaces a bucket's cluster. Unlike a node, etcd has
+// no limit on revisions that a jump could approach.
+func JumpTarget(ctx context.Context, st objectstore.Store, known Past) (record.Revision, error) {
 	end, now, err := furthest(ctx, st)
 	if err != nil {
 		return 0, err
 	}
-	return Past{Revision: max(end.Revision, reached), Written: end.written}.revisionAbove(now)
+	return end.past(known).revisionAbove(now)
 }

@@ -54,3 +54,27 @@ func TestRestoreJumpFlags(t *testing.T) {
 		}
 	}
 }
+
+// A file that ends with a jump must not lead the clock when it is restored. If it did, a later restore of the bucket
+// from which it was made would begin below the revisions that clients have seen.
+func TestRestoreOfAFileTakesNoFurtherStep(t *testing.T) {
+	testutil.RealTime(t)
+	disk := t.TempDir()
+	c, _ := startAsAdmin(t, t.Context(), disk)
+	testutil.Must(t, c.Close())
+	db := ctltest.OrPanic(filepath.Glob(filepath.Join(disk, "*", "netsy.db")))[0]
+	for _, args := range [][]string{
+		{"restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9"},
+		{"rescue", "--from-data-dir", filepath.Dir(db)},
+	} {
+		var made, restored struct {
+			JumpedTo record.Revision `json:"jumped_to"`
+		}
+		file := filepath.Join(t.TempDir(), "nightly.netsy")
+		testutil.Must(t, ctltest.RunJSON(t, &made, append(args, "--out", file, "-o", "json")...))
+		testutil.Must(t, ctltest.RunJSON(t, &restored, "restore", "--bucket", file, "--into", t.TempDir(), "-o", "json"))
+		if lead := restored.JumpedTo - made.JumpedTo; lead <= 0 || lead >= 1e9 {
+			t.Errorf("the file of %s ends at revision %d, and its restore at %d", args[0], made.JumpedTo, restored.JumpedTo)
+		}
+	}
+}

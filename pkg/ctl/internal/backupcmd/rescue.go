@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
+	"github.com/netsy-io/netsy/pkg/bucket/bootstrap"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
@@ -125,7 +126,8 @@ func runRescue(c *command.Call) (_ command.Result, err error) {
 	p.Step("compacting its records")
 	past := jump.Past.With(record.Pos{Epoch: disk.Promised})
 	past.Written = result.Time
-	d, err := seed.Finish("rescue", past, time.Now())
+	now := time.Now()
+	d, err := seed.Finish(bootstrap.Maker("rescue", past.EpochAbove(now)), past, now)
 	if err != nil {
 		return nil, err
 	}

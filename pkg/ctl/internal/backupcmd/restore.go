@@ -172,7 +172,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.source, r.clusterID = b.Store, b.ClusterID
+	r.source, r.clusterID, r.jump.Past.InFile = b.Store, b.ClusterID, b.IsFile()
 	if c.Bool("retire-source") {
 		r.confirm = func(notice ...string) error { return c.Confirm(b.ClusterID, notice...) }
 	}

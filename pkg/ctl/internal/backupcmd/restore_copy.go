@@ -7,7 +7,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
-	"github.com/netsy-io/netsy/pkg/ctl/internal/target"
 )
 
 // sourceIsCopy reports whether the chosen bucket holds a copy of another bucket or of an etcd, or is the file of an earlier restore.
@@ -17,7 +16,7 @@ func sourceIsCopy(c *command.Call) (bool, error) {
 		return false, err
 	}
 	marker, err := backup.ReadMarker(c.Context, b.Store)
-	return marker != nil || registry.FollowsEtcd(c.Context, b.Store) || target.IsSnapshotFile(b.Settings.Storage.Open()), err
+	return marker != nil || registry.FollowsEtcd(c.Context, b.Store) || b.IsFile(), err
 }
 
 // missingFromCopy describes the writes that are missing after restoring a whole copy.

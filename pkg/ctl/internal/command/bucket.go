@@ -20,6 +20,9 @@ type Bucket struct {
 	Registry  *registry.Registry
 }
 
+// IsFile reports whether the bucket is really a single snapshot file.
+func (b *Bucket) IsFile() bool { return target.IsSnapshotFile(b.Settings.Storage.Open()) }
+
 // OpenBucket opens the bucket of the chosen cluster, which must exist.
 func (c *Call) OpenBucket() (*Bucket, error) { return c.OpenBucketOr(target.Refuse) }
 

@@ -166,7 +166,7 @@ func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string
 	result.LastWrite = read.At.Time
 	if ex.jump {
 		last := d.Info().Last.Revision
-		target, err := restore.JumpTarget(ctx, ex.Store, last)
+		target, err := restore.JumpTarget(ctx, ex.Store, restore.Past{Revision: last, InFile: ex.IsFile()})
 		if err != nil {
 			return result, err
 		}

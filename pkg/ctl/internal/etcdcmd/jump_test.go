@@ -98,6 +98,17 @@ func TestExportJumpsUnlessRevisionsAreKept(t *testing.T) {
 	export(false, "--keep-revisions", "--at", fmt.Sprint(last))
 }
 
+// As for a restore, a later export of the bucket must end above that of a file that was made from it.
+func TestExportOfAFileTakesNoFurtherStep(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "nightly.netsy")
+	ctltest.MustRun(t, "restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9", "--out", file)
+	var r etcdcmd.ExportResult
+	testutil.Must(t, ctltest.RunJSON(t, &r, "export", "etcd", "--bucket", file, "--out", filepath.Join(t.TempDir(), "etcd.db"), "-o", "json"))
+	if r.Revision < 1e9 || r.Restore.Bump <= 0 || r.Restore.Bump >= 1e9 {
+		t.Errorf("a file that ends at revision %d is bumped by %d", r.Revision, r.Restore.Bump)
+	}
+}
+
 func TestExportKeepsRevisionsOnlyOfAStoppedCluster(t *testing.T) {
 	l := ctltest.NewLiveLab(t, 1, etcdapi.ProfileEtcd)
 	l.Write("a", "1")
