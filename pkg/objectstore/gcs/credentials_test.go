@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,4 +45,29 @@ func TestRejectedTokenIsReplaced(t *testing.T) {
 		time.Sleep(20 * time.Millisecond)
 	}
 	t.Errorf("%d tokens were fetched, want the second in use", issued.Load())
+}
+
+// By default the library exports its metrics to Cloud Monitoring, which no operator has asked Netsy to contact.
+func TestNoMetricsAreExported(t *testing.T) {
+	metadata := httptest.NewServer(http.NotFoundHandler())
+	defer metadata.Close()
+	t.Setenv("GCE_METADATA_HOST", metadata.Listener.Addr().String())
+	file := filepath.Join(t.TempDir(), "credentials.json")
+	account := fmt.Appendf(nil, `{"type": "service_account", "project_id": "p", "client_email": "a@example.com", "private_key": "k", "token_uri": %q}`, metadata.URL)
+	if err := os.WriteFile(file, account, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", file)
+	s, err := Open(t.Context(), Config{Bucket: "b"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var stacks strings.Builder
+	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 2); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(stacks.String(), "go.opentelemetry.io/otel/sdk/metric") {
+		t.Errorf("an exporter of metrics is running:\n%s", &stacks)
+	}
 }

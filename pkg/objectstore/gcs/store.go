@@ -87,7 +87,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 
 func validate(cfg *Config) (prefix string, options []option.ClientOption, err error) {
 	options = []option.ClientOption{
-		storage.WithJSONReads(), // use a single API, so that all errors have the same format
+		storage.WithJSONReads(),             // use a single API, so that all errors have the same format
+		storage.WithDisabledClientMetrics(), // or the library sends its own metrics to Cloud Monitoring
 		option.WithScopes(storage.ScopeReadWrite),
 	}
 	switch {
