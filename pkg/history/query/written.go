@@ -28,10 +28,13 @@ type WriterWrites struct {
 type writeCounts map[string]*writeCount
 
 type writeCount struct {
+	key           string
 	kube          kubePrefix
 	writes, bytes int64
-	writers       writers
-	byWriter      map[string]int64 // nil until the key has held an object
+
+	// Both are nil until the key has held an object.
+	writers  *writers
+	byWriter map[string]int64
 }
 
 func (c writeCounts) add(r *record.Record, prefix kubePrefix) {
@@ -40,13 +43,16 @@ func (c writeCounts) add(r *record.Record, prefix kubePrefix) {
 	}
 	k := c[string(r.Key)]
 	if k == nil {
-		k = &writeCount{kube: prefix}
-		c[string(r.Key)] = k
+		k = &writeCount{key: string(r.Key), kube: prefix}
+		c[k.key] = k
 	}
 	k.writes, k.bytes = k.writes+1, k.bytes+int64(r.Size())
 	o, _ := kube.ParseObject(r.Value)
-	if o.Kind != "" && k.byWriter == nil {
-		k.byWriter = map[string]int64{}
+	if o.Kind == "" {
+		return
+	}
+	if k.writers == nil {
+		k.writers, k.byWriter = &writers{}, map[string]int64{}
 	}
 	if writer := k.writers.next(r, o); writer != "" {
 		k.byWriter[writer]++
@@ -55,13 +61,12 @@ func (c writeCounts) add(r *record.Record, prefix kubePrefix) {
 
 // most returns the n keys with the most writes.
 func (c writeCounts) most(n int) []KeyWrites {
-	keys := slices.SortedFunc(maps.Keys(c), func(a, b string) int {
-		return cmp.Or(cmp.Compare(c[b].writes, c[a].writes), strings.Compare(a, b))
+	keys := slices.SortedFunc(maps.Values(c), func(a, b *writeCount) int {
+		return cmp.Or(cmp.Compare(b.writes, a.writes), strings.Compare(a.key, b.key))
 	})
 	var all []KeyWrites
-	for _, key := range keys[:min(n, len(keys))] {
-		k := c[key]
-		all = append(all, KeyWrites{k.kube.name(key), k.writes, k.bytes, k.sortedWriters()})
+	for _, k := range keys[:min(n, len(keys))] {
+		all = append(all, KeyWrites{k.kube.name(k.key), k.writes, k.bytes, k.sortedWriters()})
 	}
 	return all
 }
