@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -60,6 +61,28 @@ func TestRewrittenSnapshotsKeepTheirDays(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// An operator disables the KMS key of an old snapshot. The bucket then refuses to serve it, but can still delete it.
+func TestRefusedSnapshotAgesOut(t *testing.T) {
+	w := newWorld(t)
+	w.term()
+	for range 4 {
+		w.write(1)
+		w.once(w.compactor(nil))
+	}
+	before := keysOf(t, w.mem, objectlog.SnapshotPrefix)
+	if len(before) != 4 {
+		t.Fatalf("the snapshots are %v, want four", before)
+	}
+	w.pass(2 * retention)
+	oldest := objectlog.SnapshotKey(record.Revision(before[0]))
+	w.once(w.compactor(func(o *Options) {
+		o.Store = fault.New(w.mem, fault.If(fault.Ops(oldest, "get"), fault.Fail(objectstore.ErrPermanent)))
+	}))
+	if left := keysOf(t, w.mem, objectlog.SnapshotPrefix); !slices.Equal(left, before[2:]) {
+		t.Errorf("the snapshots are %v, want the last two of %v", left, before)
 	}
 }
 
