@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -57,6 +58,12 @@ func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []object
 // Unreadable reports whether err concerns only one object, which is gone, damaged or inaccessible.
 func Unreadable(err error) bool {
 	return Gone(err) || objectlog.Damaged(err) || objectlog.Inaccessible(err)
+}
+
+// UnreadableOrRefused is Unreadable for a reader that can do without the object. It includes a refusal, which may concern
+// only that object, as when its KMS key is disabled.
+func UnreadableOrRefused(err error) bool {
+	return Unreadable(err) || errors.Is(err, objectstore.ErrPermanent)
 }
 
 // chunkAt reports whether a slot holds a chunk whose records can be read.

@@ -2,14 +2,12 @@ package compactor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -29,9 +27,8 @@ func (c *Compactor) readDates(ctx context.Context, l *limits, list []classified)
 				h, err = objectlog.ReadHeader(ctx, c.o.Store, key)
 				return err
 			})
-			err = objectlog.SingleOut(ctx, c.o.Store, key, err)
-			if bucket.Unreadable(err) || errors.Is(err, objectstore.ErrPermanent) {
-				continue // the store's date must do, or one snapshot with a disabled KMS key would keep all for ever
+			if err = objectlog.SingleOut(ctx, c.o.Store, key, err); bucket.UnreadableOrRefused(err) {
+				continue // the store's date is all that is known
 			} else if err != nil {
 				return fmt.Errorf("reading the date of %q: %w", key, err)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -219,6 +220,21 @@ func TestSecondRestoreFromOneSource(t *testing.T) {
 			if second.Epoch < first.Epoch+60 || jump && second.Origin < first.Origin+60*1000 {
 				t.Errorf("%+v a minute after %+v", second, first)
 			}
+		}
+	})
+}
+
+// The bucket refuses the last chunk, whose KMS key is disabled. An earlier moment doesn't need it.
+func TestJumpClearsARefusedEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.Long(t)
+		last, err := objectlog.LastSlot(t.Context(), b.Store)
+		if err != nil {
+			t.Fatal(err)
+		}
+		st := fault.New(b.Store, fault.If(fault.Ops(objectlog.ChunkKey(last), "get"), fault.Fail(objectstore.ErrPermanent)))
+		if got, err := JumpTarget(t.Context(), st, Past{Revision: 6}); err != nil || got < last+jumpMargin {
+			t.Errorf("got %d (error: %v), want a margin above %d", got, err, last)
 		}
 	})
 }

@@ -52,7 +52,7 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 		return err
 	})
 	switch err := objectlog.SingleOut(ctx, st, last.Key, err); {
-	case bucket.Unreadable(err): // a jump's margin covers the revisions of any chunk
+	case bucket.UnreadableOrRefused(err): // a jump's margin covers the revisions of any chunk
 	case err != nil:
 		return end, now, err
 	case len(chunks) > 0:
