@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 )
 
 func TestRejectedTokenIsReplaced(t *testing.T) {
@@ -49,6 +51,7 @@ func TestRejectedTokenIsReplaced(t *testing.T) {
 
 // By default the library exports its metrics to Cloud Monitoring, which no operator has asked Netsy to contact.
 func TestNoMetricsAreExported(t *testing.T) {
+	testutil.RealTime(t)
 	metadata := httptest.NewServer(http.NotFoundHandler())
 	defer metadata.Close()
 	t.Setenv("GCE_METADATA_HOST", metadata.Listener.Addr().String())
