@@ -72,6 +72,9 @@ var resolves = func(host string) bool {
 	return err == nil
 }
 
+// defaultInitialCluster is etcd's default. etcd takes it for the member itself, whatever that is named.
+const defaultInitialCluster = "default=http://localhost:2380"
+
 // initialCluster reads the settings that describe a new member's cluster.
 func (t *translator) initialCluster(self string) {
 	t.Initial.State = t.initialState()
@@ -79,7 +82,11 @@ func (t *translator) initialCluster(self string) {
 		t.Initial.TokenHash = fmt.Sprintf("%.8x", sha256.Sum256([]byte(token.text)))
 		t.Membership.TokenHash = t.Initial.TokenHash
 	}
-	for _, member := range config.List(t.given["initial-cluster"].text) {
+	members := t.given["initial-cluster"].text
+	if members == defaultInitialCluster {
+		return
+	}
+	for _, member := range config.List(members) {
 		name, text, _ := strings.Cut(member, "=")
 		if u, err := url.Parse(withoutIPv4Brackets(text)); err == nil && u.Port() != "" && name != self {
 			t.Initial.Peers = append(t.Initial.Peers, admission.Peer{Name: name, Address: u.Host})

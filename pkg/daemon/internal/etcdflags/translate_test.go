@@ -283,3 +283,15 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestPeersOfTheInitialCluster(t *testing.T) {
+	for list, want := range map[string]int{
+		"a=http://localhost:2380":       0,
+		"default=http://localhost:2380": 0, // etcd's default
+		"default=http://10.0.0.2:2380":  1,
+	} {
+		if got := accepted(t, "--name=a --initial-cluster="+list).Initial.Peers; len(got) != want {
+			t.Errorf("%s: the peers are %v, want %d", list, got, want)
+		}
+	}
+}
