@@ -424,7 +424,7 @@ func (s *scaler) replaceAll() {
 func (s *scaler) replacedFlapping(primary *machine) bool {
 	replaced := s.bucketFlaps && primary != nil && primary.defective.Load() && s.primary() != primary
 	if replaced {
-		s.bucketFlaps = true
+		s.bucketFlaps = false
 	}
 	return replaced
 }
