@@ -145,6 +145,9 @@ func (m *Member) StartTwin() *proc.Proc {
 	twin.Env = merge(m.advertised(), m.Env)
 	twin.ClientAddr, twin.PeerAddr = testutil.FreeAddr(t), testutil.FreeAddr(t)
 	twin.ElectionAddr, twin.HealthAddr = testutil.FreeAddr(t), testutil.FreeAddr(t)
+	if m.PlainAddr != "" {
+		twin.PlainAddr = testutil.FreeAddr(t)
+	}
 	twin.DataDir = m.c.numbered(m.ID + "-twin")
 	p := twin.launch(nil)
 	if m.c.Network != nil {
