@@ -229,6 +229,14 @@ func (s *storm) twin() (ill, bool) {
 		if clone.Running() { // it may have detected the duplicate and exited
 			clone.Kill()
 		}
+		// Without a CA, the twin may have replaced the node's certificate in the bucket. The node then exits at some time
+		// in the next half minute, and needs a supervisor to start it again.
+		if usesCA := m.PlainAddr == ""; !usesCA {
+			if m.Running() {
+				m.Kill()
+			}
+			m.Start()
+		}
 	}}, true
 }
 
