@@ -325,7 +325,7 @@ func (g *group) expectProgress(core []*machine) bool {
 	delayed := slices.DeleteFunc(g.present(), func(m *machine) bool { return !g.startsSlowly(m) })
 	g.wait(progressWithin - uploadWithin)
 	g.expectUpload()
-	epoch := g.cluster().Epoch
+	epoch, primary := g.cluster().Epoch, g.primary()
 	nodes := g.present()
 	slow := g.slowPrimaryOutranks(core)
 	results := make([]error, len(nodes))
@@ -347,7 +347,10 @@ func (g *group) expectProgress(core []*machine) bool {
 	if slices.ContainsFunc(delayed, func(m *machine) bool { return !g.startsSlowly(m) }) {
 		return g.expectProgress(core)
 	}
-	if now := g.cluster().Epoch; now != epoch {
+	// A Primary whose uploads succeed makes no probes, so it may notice only now that its reads are refused.
+	// The clients have been checked throughout its replacement.
+	replacedLate := g.readsAreRefused(primary) && g.primary() != primary && g.cluster().Epoch == epoch+1
+	if now := g.cluster().Epoch; now != epoch && !replacedLate {
 		_ = g.fail("the epoch went from %d to %d, want no election", epoch, now)
 	}
 
@@ -379,6 +382,12 @@ func (g *group) startsSlowly(m *machine) bool {
 	defer g.net.mu.Unlock()
 	d := g.net.defects[m.name]
 	return d.ofBucket() && d.failure == isSlow && m.up() && m.node.Load() == nil
+}
+
+func (g *group) readsAreRefused(m *machine) bool {
+	g.net.mu.Lock()
+	defer g.net.mu.Unlock()
+	return m != nil && g.net.defects[m.name] == defect{ofBucketReads, isRefused}
 }
 
 // slowPrimaryOutranks reports whether the Primary has a slow disk, and leads because each of the
