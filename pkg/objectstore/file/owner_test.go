@@ -1,35 +1,63 @@
 package file
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-func TestRootWritesForTheOwner(t *testing.T) {
-	const owner = 65534
+const owner = 65534
+
+// othersDir returns an empty directory that belongs to owner.
+func othersDir(t *testing.T) string {
 	dir := t.TempDir()
-	s, err := Open(t.Context(), Config{Dir: dir})
-	if err != nil {
-		t.Fatal(err)
+	if err := os.Chown(dir, owner, owner); err != nil {
+		t.Skip("only root can give a directory away:", err)
 	}
-	for _, path := range []string{dir, filepath.Join(dir, tempDir)} {
-		if err := os.Chown(path, owner, owner); err != nil {
-			t.Skip("only root can give a directory away:", err)
+	return dir
+}
+
+func ownerOf(t *testing.T, path string) uint32 {
+	fi, err := os.Stat(path)
+	testutil.Must(t, err)
+	return fi.Sys().(*syscall.Stat_t).Uid
+}
+
+func TestRootWritesForTheOwner(t *testing.T) {
+	for _, below := range []string{".", "missing/bucket"} {
+		dir := othersDir(t)
+		s, err := Open(t.Context(), Config{Dir: filepath.Join(dir, below), Prefix: "p"})
+		testutil.Must(t, err)
+		writeAndCheck := func() {
+			for range 2 { // the second write leaves a spare file
+				_, err := s.Put(t.Context(), "a/b/c", []byte("x"), objectstore.Always())
+				testutil.Must(t, err)
+			}
+			testutil.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+				testutil.Equal(t, "the owner of "+path, ownerOf(t, path), owner)
+				return err
+			}))
 		}
-	}
-	if s, err = Open(t.Context(), Config{Dir: s.dir}); err == nil {
-		_, err = s.Put(t.Context(), "a/b/c", []byte("x"), objectstore.Always())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"a", "a/b", "a/b/c"} {
-		if fi, err := os.Stat(filepath.Join(dir, name)); err != nil || fi.Sys().(*syscall.Stat_t).Uid != owner {
-			t.Errorf("%s isn't the owner's: %v", name, err)
+		writeAndCheck()
+
+		for _, name := range []string{"p", tempDir, lockName} {
+			testutil.Must(t, os.RemoveAll(filepath.Join(s.dir, name)))
 		}
+		testutil.Must(t, s.Reopen(t.Context()))
+		writeAndCheck()
 	}
+}
+
+func TestRootGivesAwayNothingThatExisted(t *testing.T) {
+	dir, roots := othersDir(t), filepath.Join(t.TempDir(), "file")
+	testutil.Must(t, os.WriteFile(roots, nil, 0o600))
+	testutil.Must(t, os.Symlink(roots, filepath.Join(dir, lockName)))
+	_, err := Open(t.Context(), Config{Dir: dir})
+	testutil.Must(t, err)
+	testutil.Equal(t, "the owner of the link's target", ownerOf(t, roots), 0)
 }

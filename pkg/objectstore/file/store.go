@@ -22,7 +22,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -82,7 +81,7 @@ func open(ctx context.Context, cfg Config, sys sys) (*Store, error) {
 
 // prepare creates the directory and the store's internal files.
 func (s *Store) prepare() error {
-	if err := fsutil.MkdirAll(s.dir, 0o700); err != nil {
+	if err := makeRoot(s.dir); err != nil {
 		return err
 	}
 	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {

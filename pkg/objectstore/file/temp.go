@@ -47,14 +47,13 @@ func (s *Store) newTemp(ctx context.Context, body io.Reader, size int64) (*temp,
 func (s *Store) createTemp() (*temp, error) {
 	for {
 		path := filepath.Join(s.dir, tempDir, rand.Text())
-		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+		f, err := createFile(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%w: %w", errDirectoryGone, err)
 		}
 		if err != nil {
 			return nil, err
 		}
-		inheritOwner(path, f.Chown)
 		t := &temp{path: path, f: f}
 		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), t.discard())
