@@ -30,6 +30,19 @@ func detect(t *transport.Transport) (*auth.Credentials, error) {
 	return credentials.DetectDefault(&options)
 }
 
+// inUniverse returns credentials that know their universe without a request. The library would ask the metadata server
+// for it before each request to the bucket, and fail them all if that server takes over a second. A file of credentials
+// names its universe itself.
+func inUniverse(found *auth.Credentials, universe string) *auth.Credentials {
+	if fromFile := len(found.JSON()) > 0; fromFile {
+		return found
+	}
+	return auth.NewCredentials(&auth.CredentialsOptions{
+		TokenProvider:          found.TokenProvider,
+		UniverseDomainProvider: auth.CredentialsPropertyFunc(func(context.Context) (string, error) { return universe, nil }),
+	})
+}
+
 func usesCertificate(c *auth.Credentials) bool {
 	var file struct {
 		Source struct{ Certificate any } `json:"credential_source"`

@@ -12,7 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"cloud.google.com/go/storage"
+	"google.golang.org/api/option"
+
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/base/transport"
 )
 
 func TestRejectedTokenIsReplaced(t *testing.T) {
@@ -73,4 +77,34 @@ func TestNoMetricsAreExported(t *testing.T) {
 	if strings.Contains(stacks.String(), "go.opentelemetry.io/otel/sdk/metric") {
 		t.Errorf("an exporter of metrics is running:\n%s", &stacks)
 	}
+}
+
+// The library gives its question about the universe only a second, which a busy metadata server exceeds.
+func TestMetadataServerIsAskedOnlyForTokens(t *testing.T) {
+	testutil.RealTime(t)
+	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, "/token") {
+			t.Errorf("the metadata server was asked for %s, want only tokens", r.URL.Path)
+		}
+		fmt.Fprint(w, `{"access_token": "t", "expires_in": 3600, "token_type": "Bearer"}`)
+	}))
+	defer metadata.Close()
+	t.Setenv("GCE_METADATA_HOST", metadata.Listener.Addr().String())
+	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", "")
+	t.Setenv("HOME", t.TempDir()) // hides gcloud's credentials
+	var authorization atomic.Value
+	bucket := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		authorization.Store(r.Header.Get("Authorization"))
+		fmt.Fprint(w, `{"generation": "1"}`)
+	}))
+	defer bucket.Close()
+
+	s := &Store{transport: &transport.Transport{}} // Open sends no tokens over plain HTTP
+	client, err := s.connect(t.Context(), false, []option.ClientOption{option.WithEndpoint(bucket.URL), storage.WithDisabledClientMetrics()})
+	testutil.Must(t, err)
+	defer s.Close()
+	s.bucket = client.Bucket("b")
+	_, err = s.Stat(t.Context(), "k")
+	testutil.Must(t, err)
+	testutil.Equal(t, "the request's authorization", fmt.Sprint(authorization.Load()), "Bearer t")
 }

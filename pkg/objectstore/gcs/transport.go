@@ -24,6 +24,7 @@ func (s *Store) connect(ctx context.Context, anonymous bool, options []option.Cl
 	if err != nil {
 		return nil, err
 	}
+	found = inUniverse(found, universe)
 	s.tokens = newTokens(found.TokenProvider, s.transport)
 	client, err = httptransport.NewClient(&httptransport.Options{
 		BaseRoundTripper: s.transport,
