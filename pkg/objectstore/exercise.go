@@ -259,15 +259,14 @@ func (p *probe) ifRefused(d Defect, request string, err error) error {
 	if !errors.Is(err, ErrPermanent) {
 		return err
 	}
-	return p.defect(d, "%s failed: %v", request, err)
+	refused := p.defect(d, "%s failed: %v", request, err)
+	refused.Hint += fmt.Sprintf("; %s failed: %v", request, err)
+	return refused
 }
 
 // defect returns an error that explains d, and what to do about it.
-func (p *probe) defect(d Defect, evidence string, args ...any) error {
+func (p *probe) defect(d Defect, evidence string, args ...any) *Error {
 	found, e := &DefectError{d, fmt.Errorf(evidence, args...)}, d.Explain()
 	hint := fmt.Sprintf("%s %s, so %s; %s (docs/buckets.md#defects)", p.s, e.Does, e.Harm, e.Next)
-	if d == DefectRefusal { // only the evidence names the request
-		hint += "; " + found.Evidence.Error()
-	}
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: found, Hint: hint}
 }

@@ -239,7 +239,7 @@ func (p *probe) diagnose(key string, err error) error {
 		return err
 	}
 	p.created.Store(true)
-	return p.unfit(ErrNoConditionalWrites, "refuses conditional writes")
+	return p.unfit(ErrNoConditionalWrites, fmt.Sprintf("refuses conditional writes (%v)", err))
 }
 
 func (p *probe) list(after string) (Page, error) {

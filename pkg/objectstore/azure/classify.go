@@ -1,12 +1,15 @@
 package azure
 
 import (
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 
@@ -51,8 +54,10 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 		case resp.StatusCode/100 == 4 && resp.StatusCode != http.StatusTooManyRequests:
 			e.Kind = objectstore.ErrPermanent
 			p.Cause, p.Credentials = provider.WrongCredentials, credentials
+			p.Answer = provider.TokenAnswer(resp.StatusCode, bodyOf(resp))
 		default:
-			p.Cause, p.Said = provider.NoCredentials, resp.Status
+			p.Cause, p.Said = provider.NoCredentials, "the request for them failed"
+			p.Answer = provider.TokenAnswer(resp.StatusCode, bodyOf(resp))
 		}
 	} else {
 		if errors.Is(err, http.ErrSchemeMismatch) {
@@ -133,12 +138,12 @@ var forbidden = map[bloberror.Code]string{
 		"name that in storage.kms_key_id, or leave the setting out",
 }
 
-// permissionCodes are the 403 codes that a role assignment or a broader signature can fix. A 403 from a proxy has no
-// code.
-var permissionCodes = []bloberror.Code{bloberror.AuthorizationPermissionMismatch, bloberror.UnauthorizedBlobOverwrite, ""}
+// permissionCodes are the 403 codes that a role assignment or a broader signature can fix.
+var permissionCodes = []bloberror.Code{bloberror.AuthorizationPermissionMismatch, bloberror.UnauthorizedBlobOverwrite}
 
 // report fills in p's cause from an error response.
 func report(p provider.Report, r request, answer *azcore.ResponseError) provider.Report {
+	p.Answer = provider.Answer{Status: answer.StatusCode, Code: answer.ErrorCode, Message: messageOf(bodyOf(answer.RawResponse))}
 	switch code := bloberror.Code(answer.ErrorCode); {
 	case code == bloberror.ContainerNotFound:
 		p.Cause = provider.NoBucket
@@ -149,17 +154,35 @@ func report(p provider.Report, r request, answer *azcore.ResponseError) provider
 	case answer.StatusCode == http.StatusUnauthorized, code == bloberror.AuthenticationFailed:
 		p.Cause, p.Credentials = provider.WrongCredentials, credentials+", and this machine's clock"
 	case forbidden[code] != "":
-		p.Cause, p.Said, p.Advice = provider.Forbidden, answer.ErrorCode, forbidden[code]
+		p.Cause, p.Advice = provider.Forbidden, forbidden[code]
 	case answer.StatusCode == http.StatusForbidden && slices.Contains(permissionCodes, code):
-		p.Cause, p.Permission = provider.MissingPermission, permission(r)
+		p.Cause, p.Permission = provider.Denied, permission(r)
 	case answer.StatusCode == http.StatusTooManyRequests, code == bloberror.ServerBusy:
 		p.Cause = provider.Throttled
 	case answer.StatusCode == http.StatusRequestEntityTooLarge:
 		p.Cause = provider.TooLarge
-	default:
-		p.Said = fmt.Sprint(answer.StatusCode, " ", answer.ErrorCode)
 	}
 	return p
+}
+
+// bodyOf returns the body of an error response, which the SDK has already read, or nil.
+func bodyOf(resp *http.Response) []byte {
+	if resp == nil {
+		return nil
+	}
+	body, _ := runtime.Payload(resp) // without the body, the status and the code remain
+	return body
+}
+
+// messageOf returns the message in the body of an error response. It leaves out the request's id and time, which would
+// make each repetition of an error look like a new one. A body in another format is a proxy's, and is returned whole.
+func messageOf(body []byte) string {
+	var refusal struct{ Message string }
+	if xml.Unmarshal(body, &refusal) != nil || refusal.Message == "" {
+		return string(body)
+	}
+	message, _, _ := strings.Cut(refusal.Message, "\nRequestId:")
+	return message
 }
 
 // permission returns the RBAC action that a request requires. See

@@ -2,6 +2,9 @@ package azure
 
 import (
 	"errors"
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -65,7 +68,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestReports checks that each message states the cause and the next step.
+// TestReports checks that each message states the cause and the next step, and quotes the answer.
 func TestReports(t *testing.T) {
 	s := &Store{cfg: Config{Container: "b", Endpoint: "https://a.blob.core.windows.net"}, prefix: "prod/"}
 	for _, c := range []struct {
@@ -84,12 +87,16 @@ func TestReports(t *testing.T) {
 		{400, bloberror.InvalidHeaderValue, "put", "Azure Blob Storage answered put of b/prod/k: 400 InvalidHeaderValue"},
 	} {
 		a := provider.Begin(t.Context())
-		cause := &azcore.ResponseError{StatusCode: c.status, ErrorCode: string(c.code)}
+		body := "\ufeff<?xml version=\"1.0\" encoding=\"utf-8\"?><Error><Message>In other words.\nRequestId:1\nTime:2</Message></Error>"
+		cause := &azcore.ResponseError{StatusCode: c.status, ErrorCode: string(c.code), RawResponse: &http.Response{Body: io.NopCloser(strings.NewReader(body))}}
 		err := s.failed(a, request{op: c.op, key: "k"}, cause)
 		a.Close()
 		var typed *objectstore.Error
 		if !errors.As(err, &typed) || !strings.Contains(typed.Hint, c.want) || !errors.Is(err, cause) {
 			t.Errorf("%d %s: %v", c.status, c.code, err)
+		}
+		if want := fmt.Sprintf("%d %s: In other words.", c.status, c.code); !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %q, want it to end with %q", err, want)
 		}
 	}
 }

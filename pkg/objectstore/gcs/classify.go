@@ -1,6 +1,8 @@
 package gcs
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,6 +31,7 @@ type request struct {
 type answer struct {
 	status int
 	text   string // message, reasons and body
+	reason string // Google's error code
 	said   string // the human-readable message
 }
 
@@ -67,12 +70,17 @@ func answerOf(err error) (answer, bool) {
 	if !errors.As(err, &ge) {
 		return answer{}, false
 	}
+	ans := answer{status: ge.Code, text: fmt.Sprint(ge.Message, ge.Errors, ge.Body)}
 	// The library doesn't parse the response body of a failed download.
-	said := ge.Message
-	if said == "" {
-		said = strings.TrimSpace(ge.Body)
+	var body struct{ Error *googleapi.Error }
+	if ge.Message == "" && json.Unmarshal([]byte(ge.Body), &body) == nil && body.Error != nil {
+		ge = body.Error
 	}
-	return answer{status: ge.Code, text: fmt.Sprint(ge.Message, ge.Errors, ge.Body), said: said}, true
+	ans.said = cmp.Or(ge.Message, ge.Body)
+	if len(ge.Errors) > 0 {
+		ans.reason = ge.Errors[0].Reason
+	}
+	return ans, true
 }
 
 // kindOf maps an error response to an objectstore sentinel. A write has an unknown outcome unless the response

@@ -1,7 +1,6 @@
 package gcs
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -23,10 +22,7 @@ func (s *Store) baseReport(r request) provider.Report {
 func report(p provider.Report, r request, ans answer) provider.Report {
 	p.Cause = causeOf(r, ans, p.Endpoint)
 	p.Permission = permissions(r)
-	p.Said = fmt.Sprintf("%d %s", ans.status, ans.said)
-	if ans.said == "" {
-		p.Said += http.StatusText(ans.status)
-	}
+	p.Answer = provider.Answer{Status: ans.status, Code: ans.reason, Message: ans.said}
 	return p
 }
 
@@ -47,14 +43,13 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 		return provider.NoBucket
 	case says("retentionPolicyNotMet", "objectUnderActiveHold"):
 		return provider.Retention
-	case says("accountDisabled", "UserProjectMissing", "userProjectMissing", "UserProjectAccountProblem", "userProjectAccountProblem"):
-		return provider.Other // a billing problem, which the server's message explains
 	case ans.status == http.StatusRequestEntityTooLarge:
 		return provider.TooLarge
 	case ans.status == http.StatusUnauthorized:
 		return provider.WrongCredentials
-	case ans.status == http.StatusForbidden:
-		return provider.MissingPermission
+	// Google also answers "forbidden" because of a token's scope, a KMS key or a folder. Only its message tells which.
+	case ans.status == http.StatusForbidden && says("storage.objects."):
+		return provider.Denied
 	case ans.status == http.StatusBadRequest && strings.HasPrefix(endpoint, "http:") && says("HTTPS"):
 		return provider.WrongScheme // a web server's usual response to HTTP on an HTTPS port
 	default:
@@ -71,7 +66,10 @@ func reportAuth(a *provider.Attempt, p provider.Report, ae *auth.Error) provider
 	case kindOfAuth(ae) == objectstore.ErrPermanent:
 		p.Cause = provider.WrongCredentials
 	default:
-		p = p.Unanswered(a, ae)
+		return p.Unanswered(a, ae)
+	}
+	if ae.Response != nil {
+		p.Answer = provider.TokenAnswer(ae.Response.StatusCode, ae.Body)
 	}
 	return p
 }

@@ -37,7 +37,7 @@ func open(t *testing.T, h http.HandlerFunc) *Store {
 	return s
 }
 
-// TestHints checks that each error response yields one line with the cause and the next step.
+// TestHints checks that each error response yields one line with the cause, the next step and the answer.
 func TestHints(t *testing.T) {
 	for _, c := range []struct {
 		status          int
@@ -49,16 +49,36 @@ func TestHints(t *testing.T) {
 		{401, "authError", "Invalid Credentials", objectstore.ErrPermanent,
 			"Google Cloud Storage refused the credentials: check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the machine or pod"},
 		{403, "forbidden", "x does not have storage.objects.create access", objectstore.ErrPermanent,
-			"the credentials lack a permission: put of b/prod/k takes storage.objects.create and storage.objects.delete (docs/iam.md)"},
+			"access is denied: put of b/prod/k takes storage.objects.create and storage.objects.delete (docs/iam.md)"},
+		{403, "forbidden", "x lacks storage.folders.create", objectstore.ErrPermanent,
+			"Google Cloud Storage answered put of b/prod/k: 403 forbidden: x lacks storage.folders.create"},
 		{403, "retentionPolicyNotMet", "Object is subject to bucket's retention policy", objectstore.ErrPermanent,
 			`bucket "b" has a retention policy or a hold, under which b/prod/k can't be replaced or deleted: remove it, or use a bucket without`},
-		{403, "accountDisabled", "The billing account is disabled.", objectstore.ErrPermanent, "Google Cloud Storage answered put of b/prod/k: 403 The billing account is disabled."},
-		{503, "backendError", "Backend Error", objectstore.ErrUnknownOutcome, "Google Cloud Storage answered put of b/prod/k: 503 Backend Error"},
+		{403, "accountDisabled", "The billing account is disabled.", objectstore.ErrPermanent, "Google Cloud Storage answered put of b/prod/k: 403 accountDisabled: The billing account is disabled."},
+		{503, "backendError", "Backend Error", objectstore.ErrUnknownOutcome, "Google Cloud Storage answered put of b/prod/k: 503 backendError: Backend Error"},
 	} {
 		s := open(t, func(w http.ResponseWriter, _ *http.Request) { refuse(w, c.status, c.reason, c.message) })
 		_, err := s.Put(t.Context(), "k", []byte("x"), objectstore.IfMatch("5"))
-		if got := strings.ReplaceAll(fmt.Sprint(err), s.cfg.Endpoint, "URL"); got != c.want || !errors.Is(err, c.kind) {
-			t.Errorf("%s:\n%s\nexpected\n%s\nkind: %v", c.reason, got, c.want, c.kind)
+		want := c.want
+		if answer := fmt.Sprintf("%d %s: %s", c.status, c.reason, c.message); !strings.HasSuffix(want, answer) {
+			want += "; the answer was " + answer
+		}
+		if got := strings.ReplaceAll(fmt.Sprint(err), s.cfg.Endpoint, "URL"); got != want || !errors.Is(err, c.kind) {
+			t.Errorf("%s:\n%s\nexpected\n%s\nkind: %v", c.reason, got, want, c.kind)
+		}
+	}
+}
+
+func TestEveryRequestQuotesTheAnswer(t *testing.T) {
+	s := open(t, func(w http.ResponseWriter, _ *http.Request) {
+		refuse(w, 403, "vpcServiceControls", "It is prohibited.")
+	})
+	_, get := s.Get(t.Context(), "k")
+	_, stat := s.Stat(t.Context(), "k")
+	_, list := s.List(t.Context(), "", "", 0)
+	for op, err := range map[string]error{"get": get, "stat": stat, "list": list, "delete": s.Delete(t.Context(), "k", objectstore.Always())} {
+		if want := ": 403 vpcServiceControls: It is prohibited."; !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %q, want it to end with %q", op, err, want)
 		}
 	}
 }
@@ -78,6 +98,8 @@ func TestNoToken(t *testing.T) {
 	} {
 		if got := reportAuth(provider.Begin(t.Context()), provider.Report{}, c.err); got.Cause != c.want || kindOfAuth(c.err) != c.kind {
 			t.Errorf("%s: %v, %v", c.err.Body, got.Cause, kindOfAuth(c.err))
+		} else if want := "400 invalid_grant: Invalid JWT"; c.err.Response != nil && !strings.Contains(got.String(), want) {
+			t.Errorf("got %q, want it to quote %q", got, want)
 		}
 	}
 }

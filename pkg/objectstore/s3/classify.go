@@ -41,7 +41,7 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 			e.Kind = objectstore.ErrPermanent
 		}
 		p := s.baseReport(r)
-		p.Cause, p.Said = provider.NoCredentials, serverMessage(ans, err)
+		p.Cause, p.Said, p.Answer = provider.NoCredentials, "the request for them failed", quote(ans, err)
 		e.Hint = p.String()
 	case answered:
 		e.Kind = kindOf(r, ans)
@@ -58,8 +58,10 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 			e.Err = fmt.Errorf("%w: %w", objectstore.ErrArchived, e.Err)
 		case provider.WrongCredentials, provider.ExpiredCredentials, provider.NoRanges: // each may be due to a replaced key
 			s.keys.Rejected()
-		case provider.MissingPermission: // AWS revokes sessions with a policy that denies everything
-			s.keys.Denied()
+		case provider.Denied, provider.Other:
+			if ans.status == http.StatusForbidden { // AWS revokes sessions with a policy that denies everything
+				s.keys.Denied()
+			}
 		}
 	case errors.Is(err, http.ErrSchemeMismatch):
 		e.Kind = objectstore.ErrPermanent
@@ -124,6 +126,8 @@ var codes = map[string]meaning{
 	"SignatureDoesNotMatch":       {nil, provider.WrongCredentials},
 	"InvalidToken":                {nil, provider.WrongCredentials},
 	"UnrecognizedClientException": {nil, provider.WrongCredentials},
+
+	"AccessDenied": {nil, provider.Denied},
 
 	"AccountProblem": {nil, provider.Forbidden}, "AllAccessDisabled": {nil, provider.Forbidden}, "NotSignedUp": {nil, provider.Forbidden},
 	"UserSuspended": {nil, provider.Forbidden}, // Ceph

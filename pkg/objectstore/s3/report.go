@@ -2,7 +2,6 @@ package s3
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -30,26 +29,26 @@ func (s *Store) baseReport(r request) provider.Report {
 // report builds the Report for an error response.
 func (s *Store) report(r request, ans answer, err error) provider.Report {
 	p := s.baseReport(r)
-	p.Cause = causeOf(r, ans, s.cfg.Endpoint)
+	p.Cause, p.Answer, p.Advice = causeOf(r, ans, s.cfg.Endpoint), quote(ans, err), ""
 	if p.Cause == provider.Other && header(err, "Content-Encoding") == "gzip" { // the SDK couldn't read the answer
 		p.Cause = provider.Compressed
 	}
 	switch p.Cause {
 	case provider.WrongCredentials:
-		p.Credentials, p.Advice = s.credentials, ""
+		p.Credentials = s.credentials
 		if mayBeAltered(ans, s.cfg.Endpoint) {
 			p.Advice = "if they are right, a proxy has changed the request: let it pass Host, the path and all headers unchanged"
 		}
 		if p.Credentials == config.CredentialsSourceName {
 			p.Credentials = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 		}
-	case provider.MissingPermission:
+	case provider.Denied:
 		p.Permission = permissions(r, s.cfg.KMS)
-		if action := kmsAction.FindString(serverMessage(ans, err)); action != "" { // the bucket's own permissions are sufficient
+		if action := kmsAction.FindString(p.Answer.Message); action != "" { // the bucket's own permissions are sufficient
 			p.Permission = action + " of the bucket's KMS key"
 		}
 	case provider.Forbidden:
-		p.Said, p.Advice = serverMessage(ans, err), "ask the provider about the account"
+		p.Advice = "ask the provider about the account"
 	case provider.Throttled:
 		p.Advice = "if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
 	case provider.WrongClock:
@@ -61,9 +60,8 @@ func (s *Store) report(r request, ans answer, err error) provider.Report {
 	case provider.NoRanges:
 		p.Said = "it rejects the signature, which a secret key that has just been replaced would also explain"
 	default:
-		p.Said = serverMessage(ans, err)
 		if s.cfg.KMS && r.op == "put" && ans.status == http.StatusNotImplemented {
-			p.Said += " (storage.encryption is kms, which the server may lack)"
+			p.Advice = "storage.encryption is kms, which the server may lack"
 		}
 	}
 	return p
@@ -86,8 +84,6 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 		return provider.WrongRegion
 	case ans.status == http.StatusUnauthorized:
 		return provider.WrongCredentials
-	case ans.status == http.StatusForbidden:
-		return provider.MissingPermission
 	case ans.status == http.StatusRequestEntityTooLarge:
 		return provider.TooLarge
 	case ans.status == http.StatusInsufficientStorage:
@@ -134,16 +130,13 @@ func permissions(r request, kms bool) string {
 	return need
 }
 
-// serverMessage formats the status, code and message of an error response.
-func serverMessage(ans answer, err error) string {
-	text := fmt.Sprintf("%d %s", ans.status, http.StatusText(ans.status))
-	if ans.code != "" {
-		text = fmt.Sprintf("%d %s", ans.status, ans.code)
+// quote returns the status, code and message of an error response.
+func quote(ans answer, err error) provider.Answer {
+	quoted := provider.Answer{Status: ans.status, Code: ans.code}
+	if ae, ok := errors.AsType[smithy.APIError](err); ok {
+		quoted.Message = ae.ErrorMessage()
 	}
-	if ae, ok := errors.AsType[smithy.APIError](err); ok && ae.ErrorMessage() != "" {
-		text += ": " + ae.ErrorMessage()
-	}
-	return text
+	return quoted
 }
 
 func header(err error, name string) string {

@@ -51,7 +51,7 @@ func TestRefusedEncryptionIsNamed(t *testing.T) {
 	}
 }
 
-// TestHints checks that each error response yields one line with the cause and the next step.
+// TestHints checks that each error response yields one line with the cause, the next step and the answer.
 func TestHints(t *testing.T) {
 	ago := func(d time.Duration) []string {
 		return []string{"Date", time.Now().Add(d).UTC().Format(http.TimeFormat)}
@@ -67,12 +67,13 @@ func TestHints(t *testing.T) {
 		{403, "SignatureDoesNotMatch", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials; " +
 			"if they are right, a proxy has changed the request: let it pass Host, the path and all headers unchanged"},
 		{403, "InvalidAccessKeyId", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials"},
-		{403, "AccessDenied", nil, objectstore.ErrPermanent, "the credentials lack a permission: put of b/prod/k takes s3:PutObject (docs/iam.md)"},
+		{403, "AccessDenied", nil, objectstore.ErrPermanent, "access is denied: put of b/prod/k takes s3:PutObject (docs/iam.md)"},
+		{403, "PathStyleDomainForbidden", nil, objectstore.ErrPermanent, "the S3 server answered put of b/prod/k: 403 PathStyleDomainForbidden: in other words"},
 		{400, "ExpiredToken", nil, objectstore.ErrPermanent, "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"},
 		{403, "RequestTimeTooSkewed", ago(30 * time.Minute), objectstore.ErrUnavailable, "this machine's clock is 30 min behind the S3 server's: set it, and keep it synchronized with NTP"},
 		{403, "RequestTimeTooSkewed", ago(-time.Hour), objectstore.ErrUnavailable, "this machine's clock is 60 min ahead of the S3 server's: set it, and keep it synchronized with NTP"},
 		{403, "QuotaExceeded", nil, objectstore.ErrPermanent, `the quota of bucket "b" is used up: raise it or free some space`},
-		{413, "", nil, objectstore.ErrPermanent, "URL answered 413 Request Entity Too Large to put of b/prod/k: " +
+		{413, "EntityTooLarge", nil, objectstore.ErrPermanent, "put of b/prod/k is too large for URL: " +
 			"raise the size limit of the proxy before the bucket to 256 MiB (in nginx, client_max_body_size)"},
 		{507, "XMinioStorageFull", nil, objectstore.ErrUnknownOutcome, "the object storage server at URL has no space left: free some"},
 		{301, "PermanentRedirect", []string{"X-Amz-Bucket-Region", "eu-west-1"}, objectstore.ErrPermanent, `bucket "b" is in region eu-west-1: set storage.region to it`},
@@ -81,9 +82,13 @@ func TestHints(t *testing.T) {
 		{500, "InternalError", nil, objectstore.ErrUnknownOutcome, "the S3 server answered put of b/prod/k: 500 InternalError: in other words"},
 	} {
 		srv := answers(t, c.status, c.code, c.header...)
+		want := c.want
+		if answer := fmt.Sprintf("%d %s: in other words", c.status, c.code); !strings.HasSuffix(want, answer) {
+			want += "; the answer was " + answer
+		}
 		_, err := open(t, srv.URL).Put(t.Context(), "k", []byte("x"), objectstore.IfAbsent())
-		if got := strings.ReplaceAll(fmt.Sprint(err), srv.URL, "URL"); got != c.want || !errors.Is(err, c.kind) {
-			t.Errorf("%s:\n%s\nexpected\n%s\nkind: %v", c.code, got, c.want, c.kind)
+		if got := strings.ReplaceAll(fmt.Sprint(err), srv.URL, "URL"); got != want || !errors.Is(err, c.kind) {
+			t.Errorf("%s:\n%s\nexpected\n%s\nkind: %v", c.code, got, want, c.kind)
 		}
 		if e, ok := errors.AsType[*objectstore.Error](err); !ok || !strings.Contains(e.Detail(), c.code) {
 			t.Errorf("%s is not in the details", c.code)
@@ -108,7 +113,7 @@ func TestHintsUnanswered(t *testing.T) {
 		want     string
 	}{
 		{strings.Replace(plain.URL, "http:", "https:", 1), objectstore.ErrPermanent, "storage.endpoint speaks http, not https"},
-		{strings.Replace(secure.URL, "https:", "http:", 1), objectstore.ErrPermanent, "storage.endpoint speaks https, not http"},
+		{strings.Replace(secure.URL, "https:", "http:", 1), objectstore.ErrPermanent, "storage.endpoint speaks https, not http; the answer was 400 Bad Request"},
 		{secure.URL, objectstore.ErrUnavailable, "the certificate of URL is not from an authority that this machine trusts: install that authority's certificate"},
 		{gone.URL, objectstore.ErrUnavailable, "can't reach URL: connect: connection refused"},
 	} {

@@ -46,7 +46,8 @@ func GCS(r *http.Request, exists func(bucket, key string) bool) (GCSOperation, e
 	case "objects.delete":
 		op.Needs = []Need{onObject("storage.objects.delete")}
 	case "objects.insert":
-		op.Needs = []Need{onObject("storage.objects.create")}
+		// Assume a hierarchical namespace, in which an upload may have to create folders above the prefix.
+		op.Needs = []Need{onObject("storage.objects.create"), onBucket("storage.folders.create")}
 		// The documentation says "only if the object already exists", but not whether preconditions are evaluated
 		// first. Assume that they are not.
 		if exists(bucket, op.Key) {

@@ -93,8 +93,8 @@ func TestGCSOperations(t *testing.T) {
 		{"GET", "/storage/v1/b/netsy/o?prefix=prod%2Fchunks%2F1&alt=json", "objects.list", false, "storage.objects.list on " + b + onBucket, ""},
 		{"GET", "/storage/v1/b/netsy/o/prod%2Fchunks%2F1?alt=media", "objects.get", true, "storage.objects.get on " + o + onObject, "storage.objects.list on " + b + onBucket},
 		{"DELETE", "/storage/v1/b/netsy/o/prod%2Fchunks%2F1?ifGenerationMatch=3", "objects.delete", true, "storage.objects.delete on " + o + onObject, ""},
-		{"POST", "/upload/storage/v1/b/netsy/o?uploadType=multipart&name=prod%2Fchunks%2F1", "objects.insert", false, "storage.objects.create on " + o + onObject, ""},
-		{"POST", "/upload/storage/v1/b/netsy/o?uploadType=multipart&name=prod%2Fchunks%2F1", "objects.insert", true, "storage.objects.create on " + o + onObject + "\nstorage.objects.delete on " + o + onObject, ""},
+		{"POST", "/upload/storage/v1/b/netsy/o?uploadType=multipart&name=prod%2Fchunks%2F1", "objects.insert", false, "storage.objects.create on " + o + onObject + "\nstorage.folders.create on " + b + onBucket, ""},
+		{"POST", "/upload/storage/v1/b/netsy/o?uploadType=multipart&name=prod%2Fchunks%2F1", "objects.insert", true, "storage.objects.create on " + o + onObject + "\nstorage.folders.create on " + b + onBucket + "\nstorage.objects.delete on " + o + onObject, ""},
 	} {
 		op, err := GCS(httptest.NewRequest(c.method, c.target, nil), func(bucket, key string) bool { return c.exists && bucket == "netsy" && key == "prod/chunks/1" })
 		if err != nil || op.Name != c.name || op.Key != "prod/chunks/1" || said(op.Needs) != c.needs || said(op.IfMissing) != c.ifMissing {

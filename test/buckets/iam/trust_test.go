@@ -57,7 +57,7 @@ func TestWhoIsKeptOut(t *testing.T) {
 
 	for _, role := range []string{"operator-readonly", "operator-admin", "compactor", "elector"} {
 		m := s.as(role, s.Node("as-"+role))
-		if m.Run() == 0 || !strings.Contains(m.Out.String(), "the credentials lack a permission") {
+		if m.Run() == 0 || !strings.Contains(m.Out.String(), "access is denied") {
 			t.Errorf("a node with the credentials of %s:\n%s", role, m.Out)
 		}
 		if role != "compactor" && !strings.Contains(m.Out.String(), "put of netsy/prod/trust/peer/as-"+role) {
@@ -70,7 +70,7 @@ func TestWhoIsKeptOut(t *testing.T) {
 		if role == "compactor" { // an elector first looks for nodes that are too old
 			lacks = "get of netsy/prod/nodes/"
 		}
-		if m.Run() == 0 || !strings.Contains(m.Out.String(), "the credentials lack a permission: "+lacks) {
+		if m.Run() == 0 || !strings.Contains(m.Out.String(), "access is denied: "+lacks) {
 			t.Errorf("an elector with the credentials of %s:\n%s", role, m.Out)
 		}
 		r := s.TryCtl("cluster", "step-down", "--config", s.config(role, keyPrefix))

@@ -19,11 +19,11 @@ import (
 type Cause int
 
 const (
-	Other Cause = iota // unrecognised; the server's message is shown
+	Other Cause = iota // unrecognised; only the server's answer is shown
 	NoBucket
 	WrongCredentials
 	ExpiredCredentials
-	MissingPermission
+	Denied    // by a policy, which may lack a permission or forbid the request
 	Forbidden // denied by an account setting or state, regardless of permissions
 	WrongClock
 	QuotaUsedUp
@@ -44,6 +44,8 @@ const (
 	NoRanges // the request for a range has reached the server without its Range
 	Compressed
 	EndpointHasPath // the server takes the bucket's name for that of an object
+
+	numCauses
 )
 
 // Report holds the information needed to describe a failed request.
@@ -57,15 +59,26 @@ type Report struct {
 	Object   string // the object's full name
 
 	Credentials string        // for WrongCredentials, the source of the credentials
-	Permission  string        // for MissingPermission, the required permission
+	Permission  string        // for Denied, the permissions that the request needs
 	Ahead       time.Duration // for WrongClock, how far the server's clock is ahead; 0 if unknown
 	Region      string        // for WrongRegion, the correct region, if the server reported it
-	Advice      string        // for WrongCredentials, Forbidden, Throttled and UnknownHost, service-specific advice
-	Said        string        // the server's or network's error text
+	Advice      string        // for Other, WrongCredentials, Forbidden, Throttled and UnknownHost, service-specific advice
+	Said        string        // the network's error text, or what Netsy has observed
+	Answer      Answer        // zero unless the bucket or the issuer of credentials has answered with an error
 }
 
-// String returns one line that states the problem and the next step.
+// String returns one line that states the problem and the next step, and quotes the server's answer.
 func (r Report) String() string {
+	switch {
+	case r.Cause == Other:
+		return strings.TrimSuffix(fmt.Sprintf("%s answered %s of %s: %s; %s", r.Service, r.Op, r.Object, r.Answer, r.Advice), "; ")
+	case r.Answer.Status == 0:
+		return r.diagnosis()
+	}
+	return fmt.Sprintf("%s; the answer was %s", r.diagnosis(), r.Answer)
+}
+
+func (r Report) diagnosis() string {
 	at, endpoint := "", "storage.endpoint"
 	if r.Endpoint != "" {
 		at = " at " + r.Endpoint
@@ -79,10 +92,10 @@ func (r Report) String() string {
 		return strings.TrimSuffix(fmt.Sprintf("%s refused the credentials: check %s; %s", r.Service, r.Credentials, r.Advice), "; ")
 	case ExpiredCredentials:
 		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"
-	case MissingPermission:
-		return fmt.Sprintf("the credentials lack a permission: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
+	case Denied:
+		return fmt.Sprintf("access is denied: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
 	case Forbidden:
-		return fmt.Sprintf("%s refuses access (%s): %s", r.Service, r.Said, r.Advice)
+		return fmt.Sprintf("%s refuses access: %s", r.Service, r.Advice)
 	case WrongClock:
 		return r.clock()
 	case QuotaUsedUp:
@@ -94,8 +107,8 @@ func (r Report) String() string {
 	case Archived:
 		return fmt.Sprintf("%s is in an archive storage class and can't be read: restore it, and remove the lifecycle rule that archives objects", r.Object)
 	case TooLarge:
-		return fmt.Sprintf("%s answered 413 Request Entity Too Large to %s of %s: "+
-			"raise the size limit of the proxy before the bucket to 256 MiB (in nginx, client_max_body_size)", r.where(), r.Op, r.Object)
+		return fmt.Sprintf("%s of %s is too large for %s: "+
+			"raise the size limit of the proxy before the bucket to 256 MiB (in nginx, client_max_body_size)", r.Op, r.Object, r.where())
 	case NoRanges:
 		return fmt.Sprintf("%s doesn't serve a range of %s (%s): %s", r.where(), r.Object, r.Said, objectstore.DefectRanges.Explain().Next)
 	case Compressed:
@@ -126,12 +139,10 @@ func (r Report) String() string {
 		return fmt.Sprintf("no credentials for %s can be fetched (%s): check the service that issues them", r.Service, r.Said)
 	case Unreachable:
 		return fmt.Sprintf("can't reach %s: %s", r.where(), r.Said)
-	case NoAnswer:
-		return fmt.Sprintf("no useful answer from %s to %s of %s: %s", r.where(), r.Op, r.Object, r.Said)
 	case Throttled:
 		return strings.TrimSuffix(fmt.Sprintf("%s asks for fewer requests (%s of %s): %s", r.Service, r.Op, r.Object, r.Advice), ": ")
 	default:
-		return fmt.Sprintf("%s answered %s of %s: %s", r.Service, r.Op, r.Object, r.Said)
+		return fmt.Sprintf("no useful answer from %s to %s of %s: %s", r.where(), r.Op, r.Object, r.Said)
 	}
 }
 
