@@ -89,6 +89,10 @@ func (m *Member) Publish(ctx context.Context) error {
 	return nil
 }
 
+// Preload reads the other processes' certificates. A command calls it before it dials, so that the time that a slow
+// bucket takes doesn't count against the nodes. After a failure, each handshake tries again.
+func (m *Member) Preload(ctx context.Context) error { return m.dir.refresh(ctx) }
+
 // Leave deletes the certificate from the bucket, unless it has been replaced. A failure is harmless, because the
 // private key disappears with the process.
 func (m *Member) Leave(ctx context.Context) {

@@ -310,3 +310,16 @@ func FuzzParseEntry(f *testing.F) {
 		}
 	})
 }
+
+func TestPreloadSparesTheHandshakeItsRequests(t *testing.T) {
+	inBubble(t, func(f *fixture) {
+		node, admin := f.published(identity.RolePeer, "a"), f.published(identity.RoleAdmin, "alice")
+		f.must(admin.Preload(f.Context()))
+		before := f.requests.Load()
+		_, err := admin.dir.Admit(node.Source.Identity(), node.Source.Certificate())
+		f.must(err)
+		if n := f.requests.Load() - before; n != 0 {
+			f.Errorf("the handshake made %d requests, want none", n)
+		}
+	})
+}

@@ -35,6 +35,9 @@ const (
 type Conn struct {
 	*grpc.ClientConn
 	address string
+	// lookedUp means that the server reads the bucket to verify this client. Only the caller's own
+	// timeout then bounds the wait for the server's first message.
+	lookedUp bool
 
 	mu        sync.Mutex
 	watcher   context.Context // gets the reports; nil once the first connection is established
@@ -156,7 +159,9 @@ func (h handshakes) ClientHandshake(
 	h.conn.step()
 	// The server's first message follows its check of the client's certificate. A failure to set a
 	// deadline means that the connection is closed, which Read reports.
-	_ = conn.SetReadDeadline(time.Now().Add(stepTimeout))
+	if !h.conn.lookedUp {
+		_ = conn.SetReadDeadline(time.Now().Add(stepTimeout))
+	}
 	return &awaited{conn, time.Now(), func(took time.Duration) {
 		_ = conn.SetReadDeadline(time.Time{})
 		h.conn.step()

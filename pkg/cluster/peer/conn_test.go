@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/dial"
 	"github.com/netsy-io/netsy/pkg/base/progress"
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -130,6 +132,41 @@ func TestSilentNameServerIsTheCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if _, _, err := distantNode(t, 0, 30*time.Second)(); CauseOf(err) != NoNameServer {
 			t.Errorf("got %v, want the name server as the cause", err)
+		}
+	})
+}
+
+// slowDirectory admits everybody after the given time.
+type slowDirectory time.Duration
+
+func (d slowDirectory) Admit(identity.Identity, *x509.Certificate) (context.Context, error) {
+	time.Sleep(time.Duration(d))
+	return context.Background(), nil
+}
+
+func TestAdminWaitsWhileTheNodeReadsTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := func(role identity.Role, dir slowDirectory) *identity.Source {
+			s, err := identity.SelfSigned(identity.Identity{ClusterID: "c", Role: role, Name: "a"}, time.Hour, dir, identity.Options{})
+			testutil.Must(t, err)
+			return s
+		}
+		// A handshake consults the directory twice.
+		opts, err := source(identity.RolePeer, slowDirectory(stepTimeout)).ServerOptions(identity.PeerPort, Policy, nil, nil)
+		testutil.Must(t, err)
+		listener, server := bufconn.Listen(1<<16), grpc.NewServer(opts...)
+		pb.RegisterPeerServer(server, answering{})
+		go server.Serve(listener)
+		defer server.Stop()
+		usual := dial.Default
+		defer func() { dial.Default = usual }()
+		dial.Default = &dial.Dialer{Connect: func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }}
+
+		client, conn, err := Dialer{source(identity.RoleAdmin, 0), "c"}.Dial(t.Context(), registry.NodeRef{NodeID: "a"}, "127.0.0.1:2381")
+		testutil.Must(t, err)
+		defer conn.Close()
+		if _, err := client.GetNodeState(t.Context(), &pb.GetNodeStateRequest{}); err != nil {
+			t.Errorf("got %v, want the node's answer", err)
 		}
 	})
 }

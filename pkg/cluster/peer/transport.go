@@ -55,10 +55,18 @@ func (d Dialer) Connect(nodeID, address string) (*grpc.ClientConn, error) {
 
 func (d destination) open(ctx context.Context) (*Conn, error) {
 	want := identity.ExpectNode(d.dialer.ClusterID, d.nodeID)
-	return Open(ctx, d.address, d.dialer.Source.ClientCredentials(want),
+	conn, err := Open(ctx, d.address, d.dialer.Source.ClientCredentials(want),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)))
+	conn.lookedUp = d.dialer.IsLookedUp()
+	return conn, err
+}
+
+// IsLookedUp reports whether a node has to read the bucket before it accepts this dialer. That holds for an admin in a
+// cluster without a CA, because each command has a new certificate.
+func (d Dialer) IsLookedUp() bool {
+	return d.Trust() == registry.TrustBucket && d.Source.Identity().Role == identity.RoleAdmin
 }
 
 // Learn looks up the members' names in advance, so that a later Dial needs no name server.

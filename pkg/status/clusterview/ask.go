@@ -42,31 +42,37 @@ func (cutFromBucketError) Unwrap() error { return ErrCertificateRejected }
 // AskBy returns an Ask that connects with d, which must have an admin certificate.
 func AskBy(d peer.Dialer) Ask {
 	return func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
-		client, conn, err := Dial(ctx, d, n)
-		if err != nil {
-			return nil, err
-		}
-		defer conn.Close() // fails only if already closed
-		s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+		s, err := askOnce(ctx, d, n)
 		if peer.CauseOf(err) == peer.NoNameServer { // a probe would only wait for it again
 			return nil, err
 		}
-		if status.Code(err) == codes.DeadlineExceeded && d.Trust() == registry.TrustBucket && d.Source.Identity().Role == identity.RoleAdmin {
-			// The node has to look up every admin key in the bucket, so the handshake hangs if that request hangs.
+		if status.Code(err) == codes.DeadlineExceeded && d.IsLookedUp() {
+			// The node may be waiting for the bucket, and not be silent itself.
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+			ctx, cancel = progress.WithTimeout(context.WithoutCancel(ctx), probeTimeout, nil)
 			defer cancel()
 		} else if status.Code(err) != codes.Unavailable {
 			return s, err
 		}
-		// gRPC would keep reconnecting to a frozen node. Each attempt counts as progress, which extends the caller's timeout.
-		conn.Close()
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
+		case identity.Trusted: // one side has found the other's certificate too late for the first handshake
+			return askOnce(ctx, d, n)
 		case identity.Stranger, identity.Refused:
 			err = rejection(d.Trust(), err)
 		}
 		return nil, err
 	}
+}
+
+// askOnce asks over a connection of its own. If that stayed open, gRPC would keep reconnecting to a frozen node, and
+// each attempt would count as progress and extend the caller's timeout.
+func askOnce(ctx context.Context, d peer.Dialer, n registry.Node) (*peerpb.NodeState, error) {
+	client, conn, err := Dial(ctx, d, n)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close() // fails only if already closed
+	return client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 }
 
 // rejection explains the error of a call to a running node whose handshake fails.

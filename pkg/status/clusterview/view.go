@@ -223,6 +223,8 @@ func (n *Node) Condition() string {
 		return "not asked"
 	case n.Cause.IsExpiry():
 		return "expired"
+	case n.Cause == peer.CutFromBucket:
+		return "running"
 	}
 	return "unreachable"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
@@ -131,6 +132,9 @@ func electionFinding(s *Observation, what string) Finding {
 		return trouble(what, "Renew the expired certificates first: an election needs new connections.")
 	case len(accessFindings(s)) > 0:
 		return trouble(what, "An election needs nodes that can read the bucket: fix that first.")
+	case s.TooFewVoters() && s.onlyTimedOut():
+		return trouble(what, "It may still serve, because no node reports that it is gone. Check that this machine reaches the nodes' peer ports. "+
+			"If their machines are lost, check which writes are at risk.").withFix(advice.Netsyctl("cluster", "recover"), "")
 	case s.TooFewVoters() && d.Local != nil:
 		return withLossCommand(s, loneDiskFinding(s, what))
 	case s.TooFewVoters():
@@ -148,6 +152,13 @@ func electionFinding(s *Observation, what string) Finding {
 			"or was that long. If it takes longer, the elector's log has the reason (`elector_held_up`).", text.Age(s.View.Cluster.LeaseTimeout)))
 	}
 	return trouble(what, "If a Primary is gone, an election takes a few seconds. If this persists, the elector's log has the reason (`elector_held_up`).")
+}
+
+// onlyTimedOut reports whether the observer's own timeout is the only sign that the Primary is gone. A slow link or a
+// firewall causes the same timeout while the cluster works.
+func (s *Observation) onlyTimedOut() bool {
+	n := NamedPrimary(s.View)
+	return n != nil && n.Cause == peer.Timeout && !s.anyNode(func(n *clusterview.Node) bool { return answered(n) && !ready(n) })
 }
 
 // withLossCommand adds the command that accepts the loss of the missing voters, unless cluster recover would refuse it.

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"syscall"
@@ -44,4 +45,33 @@ func TestMissingElectorIsOneFinding(t *testing.T) {
 	s := three(warns, 1)
 	testutil.Equal(t, "one node is cut off: an elector is missing", s.LacksElector(), false)
 	testutil.Equal(t, "one node is cut off: the nodes at fault", fmt.Sprint(s.Diagnose()[0].Nodes), "[n1]")
+}
+
+func TestOwnTimeoutShowsNoLostQuorum(t *testing.T) {
+	timesOut, isDead := fails(context.DeadlineExceeded), fails(syscall.ECONNREFUSED)
+	serves := func(n *node) { n.Answer.Readiness.Code = string(CodeOK) }
+	waits := func(n *node) { n.Answer.Readiness.Code = string(CodeNoPrimary) }
+	c := registry.Cluster{Epoch: 1, Primary: ref(0, "1"), Durability: registry.Durability{
+		Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority, Voters: []registry.NodeRef{ref(0, "1"), ref(1, "1"), ref(2, "1")}}}
+	for name, tc := range map[string]struct {
+		nodes [3]func(*node) // the first is the Primary
+		lost  bool
+	}{
+		"all time out":              {[3]func(*node){timesOut, timesOut, timesOut}, false},
+		"a replica serves":          {[3]func(*node){timesOut, timesOut, serves}, false},
+		"a replica is dead":         {[3]func(*node){timesOut, isDead, serves}, false},
+		"a replica lacks a Primary": {[3]func(*node){timesOut, timesOut, waits}, true},
+		"the Primary is dead":       {[3]func(*node){isDead, timesOut, waits}, true},
+	} {
+		nodes := []node{replica(0), replica(1), replica(2)}
+		for i, change := range tc.nodes {
+			change(&nodes[i])
+		}
+		found := fmt.Sprint(observe(c, nodes...).Diagnose())
+		for _, claim := range []string{"An election needs 2 of the 3 voters", "--accept-data-loss"} {
+			if strings.Contains(found, claim) != tc.lost {
+				t.Errorf("%s: want %q to appear: %t; got %s", name, claim, tc.lost, found)
+			}
+		}
+	}
 }

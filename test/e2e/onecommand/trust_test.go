@@ -44,7 +44,7 @@ func TestAnotherCluster(t *testing.T) {
 		must(t, os.CopyFS(filepath.Join(copied, dir), os.DirFS(filepath.Join(c.Bucket.Dir, dir))))
 	}
 	command(t, "cp", filepath.Join(c.Bucket.Dir, "cluster.json"), copied)
-	if out := c.TryCtl("cluster", "nodes", "--bucket", copied).Stdout; !strings.Contains(out, "unreachable") {
+	if out := c.TryCtl("cluster", "nodes", "--bucket", copied).Stdout; !strings.Contains(out, "running") || strings.Contains(out, "healthy") {
 		t.Errorf("an admin of the copy is told:\n%s", out)
 	}
 	c.Node("node-1").AwaitOutput("there is no trust/admin/")

@@ -96,7 +96,8 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	if err != nil {
 		return &UnwritableError{err}
 	}
-	_ = member.Tidy(ctx) // errors are ignored, because the next command repeats the cleanup
+	_ = member.Tidy(ctx)    // errors are ignored, because the next command repeats the cleanup
+	_ = member.Preload(ctx) // a handshake that needs a missing certificate reports the cause
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
