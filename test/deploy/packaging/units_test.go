@@ -214,3 +214,12 @@ func TestNodeWaitsForNoOtherRole(t *testing.T) {
 		}
 	}
 }
+
+// After a renewal by root, a service would otherwise fail at its next start, on every machine alike.
+func TestEachStartMakesKeysReadable(t *testing.T) {
+	for _, name := range services {
+		if got, want := unit(t, name).one("Service", "ExecStartPre"), "-+systemd-tmpfiles --create netsy.conf"; got != want {
+			t.Errorf("%s has ExecStartPre=%s, want %s", name, got, want)
+		}
+	}
+}
