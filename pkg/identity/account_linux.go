@@ -44,6 +44,21 @@ var (
 	errNobody         = errors.New("it is nobody, or outside the node's user namespace")
 )
 
+// CheckOwnAccount returns an error if a listener with OwnAccount would serve nobody, because the kernel doesn't tell
+// who owns a socket. gVisor's doesn't, and a sandbox may forbid the question.
+func CheckOwnAccount() error {
+	l, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	_, err = socketOwner(l.Addr().(*net.TCPAddr).AddrPort(), netip.AddrPortFrom(netip.IPv4Unspecified(), 0))
+	if err != nil && !errors.Is(err, errNobody) { // a node that runs as nobody still serves root
+		return fmt.Errorf("%w, but this system doesn't tell who owns a socket (%v)", errOtherAccount, err)
+	}
+	return nil
+}
+
 // clientAccount asks the kernel who owns the other end of a TCP connection over IPv4.
 func clientAccount(conn net.Conn) (uid int, err error) {
 	client, err1 := netip.ParseAddrPort(conn.RemoteAddr().String())
@@ -51,14 +66,19 @@ func clientAccount(conn net.Conn) (uid int, err error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return 0, err
 	}
+	return socketOwner(client, server)
+}
+
+// socketOwner asks the kernel who owns the TCP socket with the given addresses.
+func socketOwner(local, remote netip.AddrPort) (uid int, err error) {
 	req := diagRequest{Family: unix.AF_INET, Protocol: unix.IPPROTO_TCP, States: ^uint32(0)}
 	req.Header = unix.NlMsghdr{Len: uint32(binary.Size(req)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
 	req.ID.Interface = loopbackDevice                 // finds a socket whether or not it is bound to the device
 	req.ID.Cookie = [2]uint32{^uint32(0), ^uint32(0)} // any
-	binary.BigEndian.PutUint16(req.ID.SourcePort[:], client.Port())
-	binary.BigEndian.PutUint16(req.ID.DestinationPort[:], server.Port())
-	copy(req.ID.Source[:], client.Addr().AsSlice())
-	copy(req.ID.Destination[:], server.Addr().AsSlice())
+	binary.BigEndian.PutUint16(req.ID.SourcePort[:], local.Port())
+	binary.BigEndian.PutUint16(req.ID.DestinationPort[:], remote.Port())
+	copy(req.ID.Source[:], local.Addr().Unmap().AsSlice())
+	copy(req.ID.Destination[:], remote.Addr().Unmap().AsSlice())
 	answer, err := askKernel(req)
 	if err != nil {
 		return 0, fmt.Errorf("sock_diag: %w", err)

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -97,6 +98,11 @@ func (t *ListenerTLS) CheckHost(host string) error { return t.pair.current().Lea
 // NotAfter returns the expiry of the current certificate and the latest expiry among the client CAs, in Unix seconds.
 // Each is 0 if its file isn't configured. NotAfter does no disk I/O.
 func (t *ListenerTLS) NotAfter() (certificate, ca int64) { return t.pairEnds.Load(), t.casEnd.Load() }
+
+// RefusedReload returns why the files were unusable when they were last read, or nil. It does no disk I/O.
+func (t *ListenerTLS) RefusedReload() error {
+	return cmp.Or(t.pair.refusal(), t.cas.refusal(), t.revoked.refusal())
+}
 
 // Watch checks the files periodically until ctx is done, so that problems are reported before a client connects.
 func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
@@ -224,7 +230,8 @@ type reloadable[T any] struct {
 	mu      sync.Mutex
 	value   T
 	content [][]byte // the file contents from which the current value was parsed
-	fault   string   // why the files are currently unusable; empty if they are usable
+
+	fault atomic.Pointer[error] // why the files were unusable when they were last read; see refusal
 }
 
 func (f *reloadable[T]) open(o *ListenerTLSOptions, parse func([]file, [][]byte) (T, error), files ...file) error {
@@ -243,21 +250,30 @@ func (f *reloadable[T]) current() T {
 	}
 	name, log := f.files[0].name, f.o.Logger
 	changed, err := f.load()
+	before := f.refusal()
 	switch {
-	case err != nil && err.Error() != f.fault:
+	case err != nil && (before == nil || err.Error() != before.Error()):
 		log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err)
 	case changed:
 		log.Info("new TLS files are in use", "event", logevent.TLSReloaded, "file", name)
-	case err == nil && f.fault != "":
+	case err == nil && before != nil:
 		log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
 	}
-	f.fault = ""
+	f.fault.Store(&err)
 	broken := 0.0
 	if err != nil {
-		f.fault, broken = err.Error(), 1
+		broken = 1
 	}
 	f.o.Metrics.listenerBroken.WithLabelValues(name).Set(broken)
 	return f.value
+}
+
+// refusal returns the error of the last reload, without waiting for the disk.
+func (f *reloadable[T]) refusal() error {
+	if err := f.fault.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 func (f *reloadable[T]) load() (changed bool, err error) {

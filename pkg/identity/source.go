@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -92,6 +93,13 @@ func (s *Source) checkHost() error {
 func (s *Source) Check() error {
 	_, err := s.refresh()
 	return err
+}
+
+// RefusedReload returns why the files were unusable when they were last read, or nil. It doesn't read them again.
+func (s *Source) RefusedReload() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.broken, s.revoked.refusal())
 }
 
 // Watch calls Check periodically until ctx is done, so that errors are reported and the expiry metric stays current

@@ -76,8 +76,9 @@ type Network struct {
 	// PeerServices, if not nil, adds services to the peer port. Run calls it.
 	PeerServices func(*grpc.Server, *etcdapi.Server)
 
-	// CheckHost, if set, returns an error if etcd clients will reject the node's current certificate.
-	CheckHost func() error
+	// CheckCertificate, if set, returns an error if etcd clients will reject the node's current certificate, or if the
+	// node can't use the files that should replace it.
+	CheckCertificate func() error
 	// CheckExpiry, if set, returns an error if the node's certificate or its CA has expired.
 	CheckExpiry func() error
 
@@ -152,8 +153,8 @@ func (o *Options) complete() error {
 	if o.Network.CheckExpiry == nil {
 		o.Network.CheckExpiry = func() error { return nil }
 	}
-	if o.Network.CheckHost == nil {
-		o.Network.CheckHost = func() error { return nil }
+	if o.Network.CheckCertificate == nil {
+		o.Network.CheckCertificate = func() error { return nil }
 	}
 	if o.Metrics == nil {
 		o.Metrics = prometheus.NewRegistry()

@@ -40,7 +40,7 @@ func newHealth(n *Node) *health.Monitor {
 
 func (w watchedNode) Observe(f *health.Facts) {
 	n := w.n
-	f.Failure, f.Expired, f.HostRefused = n.fatal(), n.o.Network.CheckExpiry(), n.o.Network.CheckHost()
+	f.Failure, f.Expired, f.Certificate = n.fatal(), n.o.Network.CheckExpiry(), n.o.Network.CheckCertificate()
 	f.Starting, f.Addresses = !n.state.started(), n.o.Network.AdvertisePeer
 	f.Stopping, f.HandsOver = n.state.ending()
 

@@ -113,6 +113,9 @@ func (c *checks) ports(ctx context.Context, role keyring.Role) {
 	for _, e := range p.Listeners.Endpoints() {
 		c.note("listener "+e.Address, listenerForRehearsal(e).Check(ctx))
 	}
+	if err := checkDefaultListener(&p.Listeners); err != nil {
+		c.note("the default listener", err)
+	}
 }
 
 func (c *checks) note(what string, err error) {

@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +66,28 @@ func TestCertificateExpires(t *testing.T) {
 
 	renew(time.Hour)
 	awaitCode(node.CodeOK)
+}
+
+func TestStatusNamesAKeyThatCantBeUsed(t *testing.T) {
+	w := newWorld(t)
+	r := w.run(t, 1)
+	admin, err := identity.Open(identity.Options{Files: w.certificate(t, identity.RoleAdmin, "alice")})
+	testutil.Must(t, err)
+	awaitStatus := func(what string, want func(report string) bool) {
+		r.until(t, what, func(map[string]int) bool {
+			_ = r.d.source.Check() // as each handshake does
+			id := w.cluster.ClusterID
+			v, err := clusterview.Collect(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
+			return err == nil && want(fmt.Sprint(findings.Fresh(v, time.Now()).Report()))
+		})
+	}
+	key := r.d.TLS.Key
+	testutil.Must(t, os.Rename(key, key+".away"))
+	awaitStatus("is degraded, and names the key", func(report string) bool {
+		return strings.Contains(report, string(findings.Degraded)) && strings.Contains(report, key)
+	})
+	testutil.Must(t, os.Rename(key+".away", key))
+	awaitStatus("has recovered", func(report string) bool { return !strings.Contains(report, key) })
 }
 
 // A frozen process accepts connections, because its kernel does, and never answers.

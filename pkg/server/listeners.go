@@ -47,6 +47,18 @@ func newListenerSet(c *config.Listeners, log hclog.Logger, handshakes *identity.
 	return set, err
 }
 
+// checkDefaultListener returns an error if the default listener would refuse every client, while the node looks ready.
+func checkDefaultListener(c *config.Listeners) error {
+	if !c.IsDefault {
+		return nil
+	}
+	if err := identity.CheckOwnAccount(); err != nil {
+		return &Misconfigured{fmt.Errorf("%w: to serve every account on this machine, start the node with --%s %s",
+			err, config.ListenClientFlag, c.ClientURLs)}
+	}
+	return nil
+}
+
 // clientListeners describes the client listeners to the node.
 func (set *listenerSet) clientListeners() node.Listeners {
 	l := set.config

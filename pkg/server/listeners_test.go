@@ -1,12 +1,16 @@
 package server
 
 import (
+	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -52,6 +56,39 @@ func TestListenerTLSWithEitherTrust(t *testing.T) {
 		}
 		if l := d.listeners.listener(p.Listeners.Endpoints()[0]); l.TLS == nil || l.Plain || p.TrustsBucket() != (p.TLS.CA == "") {
 			t.Errorf("with the CA %q: %+v", p.TLS.CA, l)
+		}
+	}
+}
+
+func TestListenersKeyThatCantBeUsedIsReported(t *testing.T) {
+	w := newWorld(t)
+	p, files := w.settings(t, 1), w.certificate(t, identity.RolePeer, "listener")
+	p.Listeners = config.Listeners{ClientURLs: "https://127.0.0.1:0", CertFile: files.Cert, KeyFile: files.Key}
+	d, err := newProcess(t.Context(), silent(p))
+	testutil.Must(t, err)
+	namesKey := func() bool {
+		_ = d.listeners.tls.CheckHost("localhost") // reads the files again
+		return strings.Contains(fmt.Sprint(d.checkCertificate()), files.Key)
+	}
+	testutil.Must(t, os.Rename(files.Key, files.Key+".away"))
+	testutil.Equal(t, "whether the missing key is named", namesKey(), true)
+	testutil.Must(t, os.Rename(files.Key+".away", files.Key))
+	testutil.Equal(t, "whether the restored key is named", namesKey(), false)
+}
+
+func TestStatusPageCallsTheClusterAsNetsyctlDoes(t *testing.T) {
+	p := newWorld(t).settings(t, 1)
+	p.StatusPage = "true"
+	d, err := newProcess(t.Context(), silent(p))
+	testutil.Must(t, err)
+	d.Cluster.ClusterID = config.DefaultClusterID
+	h, closePage := d.withStatusPage(http.NotFoundHandler(), config.NodeProgram, nil, nil)
+	defer closePage()
+	for path, want := range map[string]string{"/status": " objects – Netsy", "/status.json": `"name": "objects"`} {
+		answer := httptest.NewRecorder()
+		h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil))
+		if !strings.Contains(answer.Body.String(), want) {
+			t.Errorf("%s: want %q in\n%s", path, want, answer.Body)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"strings"
@@ -33,7 +34,7 @@ func (proc *process) addPorts(o *node.Options) error {
 		return err
 	}
 	o.Network.ClientServer, o.Network.PeerServer, o.Network.PeerServices = append(clientOpts, shared), peerOpts, proc.peerServices
-	o.Network.Listeners, o.Network.CheckHost, o.Network.CheckExpiry = proc.listeners.clientListeners(), proc.source.CheckHost, proc.source.CheckExpiry
+	o.Network.Listeners, o.Network.CheckCertificate, o.Network.CheckExpiry = proc.listeners.clientListeners(), proc.checkCertificate, proc.source.CheckExpiry
 	if proc.BindClient != "" {
 		o.Network.ClientHTTP = clientHTTP.Serve
 	}
@@ -86,4 +87,16 @@ func (proc *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
 	if proc.BindElection == "" && proc.elector != nil {
 		proc.elector.Register(s)
 	}
+}
+
+// checkCertificate returns a problem with the node's TLS files that doesn't keep it from serving yet.
+func (proc *process) checkCertificate() error {
+	refused := proc.source.RefusedReload()
+	if refused == nil && proc.listeners.tls != nil {
+		refused = proc.listeners.tls.RefusedReload()
+	}
+	if refused != nil {
+		return fmt.Errorf("it can't use its new TLS files, so its next start would fail: %w", refused)
+	}
+	return proc.source.CheckHost()
 }

@@ -87,6 +87,9 @@ type process struct {
 }
 
 func newProcess(ctx context.Context, o Options) (*process, error) {
+	if err := checkDefaultListener(&o.Settings.Listeners); err != nil {
+		return nil, err
+	}
 	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,8 @@ func (proc *process) withStatusPage(rest http.Handler, p config.Program, known f
 	}
 	dialer := peer.Dialer{Source: proc.source, ClusterID: proc.Cluster.ClusterID}
 	page := statuspage.New(statuspage.Options{
-		ClusterID: proc.Cluster.ClusterID, Store: proc.store, Known: known, Role: p.String(), Name: proc.NodeID, Status: status,
+		ClusterID: proc.Cluster.ClusterID, ClusterName: proc.Cluster.Name(),
+		Store: proc.store, Known: known, Role: p.String(), Name: proc.NodeID, Status: status,
 		Ask: clusterview.AskBy(dialer), Overview: traffic.Remote{Dialer: dialer}.Overview,
 		Source: proc.source, Logger: proc.log.Named("statuspage"),
 	})

@@ -8,7 +8,8 @@ import (
 )
 
 // Anyone who can reach the health port can view and share the status page, so it reveals less than netsyctl. It shows names,
-// numbers and states, but no addresses, buckets, paths or possible credentials. Failures to reach a node or object
+// numbers and states, but no addresses, buckets, paths or possible credentials. Only the cluster's name may come from
+// the bucket's URL. Failures to reach a node or object
 // storage are described with fixed messages, because the original errors could contain anything.
 //
 // /readyz and /healthz on the same port are meant for operators and reveal more. They include the original errors, with

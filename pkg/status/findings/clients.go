@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// minFailures is the number of failures per minute that counts as a fault. A mistyped command or a port scan causes
-	// fewer.
+	// minFailures is the number of failed or slow writes per minute that counts as a fault.
 	minFailures = 3
 	// failedShare is the fraction of failed writes that counts as a fault. On a busy cluster, a smaller fraction fails
 	// during an election.
@@ -128,16 +127,14 @@ func connectionLimit(node string, c clusterview.Clients) []Finding {
 	return []Finding{attention(fmt.Sprintf("A client listener of %s has %d of at most %d connections.", node, c.ListenerConnections, c.ListenerLimit), next)}
 }
 
+// refusedHandshakes yields only a note, however many have failed: one misconfigured client retries for ever, and anyone
+// who reaches the port could otherwise degrade the cluster.
 func refusedHandshakes(node string, c clusterview.Clients) []Finding {
 	if c.RefusedHandshakes == 0 {
 		return nil
 	}
-	f := note(fmt.Sprintf("%s failed on %s in the last minute, most recently because %s.", text.Plural(c.RefusedHandshakes, "client handshake"), node, c.LastRefusal),
-		"The events `identity_refused` and `wrong_scheme` in its log name the client and the fix.")
-	if c.RefusedHandshakes >= minFailures {
-		f.Level = Attention
-	}
-	return []Finding{f}
+	return []Finding{note(fmt.Sprintf("%s failed on %s in the last minute, most recently because %s.", text.Plural(c.RefusedHandshakes, "client handshake"), node, c.LastRefusal),
+		"The events `identity_refused` and `wrong_scheme` in its log name the client and the fix.")}
 }
 
 func waitingWatches(node string, c clusterview.Clients) []Finding {

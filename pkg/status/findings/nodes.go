@@ -113,6 +113,9 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 	case Code(st.WarningCode) == CodeSlowUplink:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
 			"Write less, or give it more bandwidth: see docs/guides/sizing.md#network."), true
+	case Code(st.WarningCode) == CodeCertificate:
+		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
+			"Correct the file, or its owner and mode. No restart is needed: see docs/guides/tls.md#renewal."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:

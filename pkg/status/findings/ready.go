@@ -25,7 +25,7 @@ const (
 	CodeExpired Code = "certificate_expired" // its certificate or the CA's has expired: no new connection can be made
 
 	CodeHandingOver Code = "handing_over" // a warning: the Primary is stepping down on request, and writes wait
-	CodeCertificate Code = "certificate"  // a warning: etcd clients will refuse the node's certificate
+	CodeCertificate Code = "certificate"  // a warning: etcd clients will refuse the node's certificate, or the node refuses new TLS files
 	CodeSlowUplink  Code = "slow_uplink"  // a warning: uploads advance, but hold writers back
 	CodeQuota       Code = "quota"        // a warning: the quota is nearly reached, or reached so that puts are refused
 )
@@ -53,7 +53,7 @@ type Condition struct {
 // OK reports whether the node serves reads and writes.
 func (r Readiness) OK() bool { return r.Code == CodeOK }
 
-// UnlessRefused adds a warning that etcd clients will reject this node's certificate because of err. It returns r
+// UnlessRefused adds err, the reason why clients or the node itself refuse a certificate, as a warning. It returns r
 // unchanged if err is nil, or if r is not ready or already has a warning.
 func (r Readiness) UnlessRefused(err error) Readiness {
 	if r.OK() && r.Warning.Code == "" && err != nil {

@@ -108,7 +108,7 @@ func TestVerdictCoversClients(t *testing.T) {
 		"a short one":     {three(reports(&clients{ClientExpiresUnix: soon}), 1), "healthy: note clients [n1]"},
 		"a client's":      {three(reports(&clients{ClientExpiresUnix: past, DueCertificates: 1}), 1), "degraded: attention clients [n1]"},
 		"one refusal":     {three(reports(&clients{RefusedHandshakes: 1}), 1), "healthy: note clients [n1]"},
-		"refusals":        {three(reports(&clients{RefusedHandshakes: 3}), 1), "degraded: attention clients [n1]"},
+		"refusals":        {three(reports(&clients{RefusedHandshakes: 4000}), 1), "healthy: note clients [n1]"},
 		"crowded":         {three(reports(&clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},
 		"at the limit":    {three(reports(&clients{ListenerConnections: 100, ListenerLimit: 100}), 1), "degraded: trouble clients [n1]"},
 		"few writes fail": {all(reports(&clients{Writes: 1000, FailedWrites: 5})), "healthy"},

@@ -26,10 +26,11 @@ import (
 
 // Options configures a Page.
 type Options struct {
-	ClusterID string
-	Store     objectstore.Store
-	Ask       clusterview.Ask
-	Source    *identity.Source // the process's certificate; if nil, the page omits certificates
+	ClusterID   string
+	ClusterName string // what people call the cluster; the default is its id
+	Store       objectstore.Store
+	Ask         clusterview.Ask
+	Source      *identity.Source // the process's certificate; if nil, the page omits certificates
 
 	// Overview queries a node for its size and writes over time. If it is nil, the page has no charts.
 	Overview func(context.Context, registry.Node) (*peerpb.Overview, error)
@@ -160,6 +161,7 @@ func (p *site) render(w http.ResponseWriter, r *http.Request, shown *page) {
 // document is the body of /status.json: the view, plus the page's own fields.
 type document struct {
 	*clusterview.View
+	Name       string           `json:"name"`
 	Verdict    findings.Verdict `json:"verdict"`
 	Summary    string           `json:"summary"`
 	StatusPage about            `json:"status_page"`
@@ -182,7 +184,7 @@ type about struct {
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	s := p.collect(r.Context())
 	report := s.Report()
-	d := document{s.View, report.Verdict, report.Summary, about{
+	d := document{s.View, p.o.nameOf(s.View), report.Verdict, report.Summary, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
 		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: report.Findings,
 		Usage: s.Usage,

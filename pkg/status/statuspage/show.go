@@ -1,6 +1,7 @@
 package statuspage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,9 +86,11 @@ func (o *Options) newPage(heading string, report findings.Report, now time.Time)
 	return p
 }
 
+func (o *Options) nameOf(v *clusterview.View) string { return cmp.Or(o.ClusterName, v.ClusterID) }
+
 func (o *Options) show(s *pageData) *page {
 	v := s.View
-	p := o.newPage(v.ClusterID, s.Report(), s.Now)
+	p := o.newPage(o.nameOf(v), s.Report(), s.Now)
 	p.Facts = append(facts(s), encryptionFacts(s)...)
 	p.Recovery = append(recoveryFacts(s), checkFacts(s)...)
 	p.Elections, p.Usage, p.Ages = electionFacts(s), showUsage(s.Usage), ages(s)

@@ -89,7 +89,7 @@ const (
 // Assess derives a node's health from the facts. It has no other input, and no effect.
 func Assess(f *Facts) Assessment {
 	a := Assessment{
-		Ready:  readiness(f).UnlessRefused(f.HostRefused),
+		Ready:  readiness(f).UnlessRefused(f.Certificate),
 		Own:    eligibility(f),
 		CutOff: f.Stalled && !f.Heard && !f.Alone,
 		Advice: electorAdvice(f),

@@ -16,7 +16,7 @@ type Facts struct {
 	// The process. Node.Observe fills this group and the next three.
 	Failure     error // the fatal error, if any
 	Expired     error // identifies the expired certificate, if any
-	HostRefused error // why etcd clients will reject the node's certificate, if they will
+	Certificate error // why etcd clients will reject the node's certificate, or why it can't use new TLS files
 	Starting    bool  // the ports aren't served yet
 	Stopping    bool
 	Addresses   []string // the advertised peer URLs
