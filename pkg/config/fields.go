@@ -153,7 +153,7 @@ var fields = []field{
 		usedBy(Nodes),
 	// The maximum leaves time for the upload within a second, which is Kubernetes' objective for writes.
 	optional("durability.heartbeat_delay", func(c *Cluster) *time.Duration { return &c.Durability.HeartbeatDelay }, 0, duration(10*time.Millisecond, 750*time.Millisecond, true),
-		"While each commit needs an upload, as on a single node, renewals of Kubernetes' Lease objects wait up to this long to share one. Other writes don't wait, and none is at risk. \"0\" uploads them immediately.").
+		"While each commit needs an upload, as on a single node, renewals of Kubernetes' Lease objects that last 15 s or more wait up to this long to share one. Other writes don't wait, and none is at risk. \"0\" uploads them immediately.").
 		usedBy(Nodes).live(),
 
 	optional("snapshot.threshold_records", func(c *Cluster) *int { return &c.Snapshot.ThresholdRecords }, 10000, integer(0, 1<<30),

@@ -28,6 +28,7 @@ const (
 	claimVolumeName                                                          = 3            // PersistentVolumeClaimSpec
 	jobTTL, jobConditions                                                    = 8, 1         // JobSpec, JobStatus
 	conditionType, conditionStatus, conditionTransition                      = 1, 2, 4      // JobCondition
+	leaseDurationSeconds                                                     = 2            // LeaseSpec
 	volumeReclaimPolicy                                                      = 5            // PersistentVolumeSpec
 	volumeClaimRef, referenceUID                                             = 4, 4         // PersistentVolumeSpec, ObjectReference
 )

@@ -15,13 +15,17 @@ import (
 // which by default has about 25 for leader elections.
 const maxHeartbeats = 16
 
-// isHeartbeat reports whether a change only updates one of Kubernetes' leases.
+// usualLease is the duration with which Kubernetes' own controllers elect their leaders. They allow ten seconds for a
+// renewal. The holder of a shorter Lease may allow only one, and would give up its leadership if that had to wait.
+const usualLease = 15 * time.Second
+
+// isHeartbeat reports whether a change only renews one of Kubernetes' leases, whose holder can afford to wait.
 func isHeartbeat(c *mvcc.Change) bool {
 	if c == nil || len(c.Events) != 1 {
 		return false
 	}
 	kv := c.Events[0].Kv
-	return kv.Version > 1 && kube.IsLease(kv.Key)
+	return kv.Version > 1 && kube.LeaseDuration(kv.Key, kv.Value) >= usualLease
 }
 
 func (b *batch) onlyHeartbeats() bool { return b.heartbeats > 0 && b.heartbeats == len(b.proposals) }

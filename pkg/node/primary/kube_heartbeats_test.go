@@ -1,13 +1,17 @@
 package primary
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
@@ -33,6 +37,29 @@ func withHeartbeatDelay(t *testing.T) (*machine, *atomic.Int64) {
 	return m, delay
 }
 
+// renew writes a Lease object of the given duration, and returns how long that took.
+func (m *machine) renew(key string, lease time.Duration) time.Duration {
+	const leaseDurationSeconds = 2
+	object := kubetest.Object{Kind: "Lease", Spec: kubetest.Number(leaseDurationSeconds, int64(lease.Seconds()))}
+	began := time.Now()
+	if _, err := m.term.Put(context.Background(), &pb.PutRequest{Key: []byte(key), Value: []byte(object.Protobuf())}); err != nil {
+		m.w.t.Error(err)
+	}
+	return time.Since(began)
+}
+
+func TestShortLeasesDontWait(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		m, _ := withHeartbeatDelay(t)
+		m.renew(leaseKey, usualLease)
+		for seconds, want := range map[time.Duration]time.Duration{0: 0, 3: 0, 14: 0, 15: heartbeatDelay, 40: heartbeatDelay} {
+			if took := m.renew(leaseKey, seconds*time.Second); took != want {
+				t.Errorf("a Lease of %d s was renewed in %v, want %v", seconds, took, want)
+			}
+		}
+	})
+}
+
 func TestOnlyHeartbeatsWait(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		m, _ := withHeartbeatDelay(t)
@@ -43,13 +70,13 @@ func TestOnlyHeartbeatsWait(t *testing.T) {
 			"/registry/pods/leases/web":                0,
 			"/registry/example.com/leases/default/car": 0,
 		} {
-			if created, updated := m.timedPut(key, 1), m.timedPut(key, 1); created != 0 || updated != want {
+			if created, updated := m.renew(key, usualLease), m.renew(key, usualLease); created != 0 || updated != want {
 				t.Errorf("%s: created in %v and updated in %v, want 0s and %v", key, created, updated, want)
 			}
 		}
 		m.follow(ref(1))
 		time.Sleep(5 * time.Second)
-		if took := m.timedPut(leaseKey, 1); took != 0 {
+		if took := m.renew(leaseKey, usualLease); took != 0 {
 			t.Errorf("with a quorum a heartbeat took %v, want no wait", took)
 		}
 	})
@@ -62,7 +89,7 @@ func TestWhatEndsTheWaitOfAHeartbeat(t *testing.T) {
 		"many heartbeats": func(m *machine) {
 			var others sync.WaitGroup
 			for range maxHeartbeats - 1 {
-				others.Go(func() { m.timedPut(leaseKey, 1) })
+				others.Go(func() { m.renew(leaseKey, usualLease) })
 			}
 			others.Wait()
 		},
@@ -70,9 +97,9 @@ func TestWhatEndsTheWaitOfAHeartbeat(t *testing.T) {
 		testutil.Bubble(t, func(t *testing.T) {
 			const after = 100 * time.Millisecond
 			m, _ := withHeartbeatDelay(t)
-			m.timedPut(leaseKey, 1)
+			m.renew(leaseKey, usualLease)
 			took := make(chan time.Duration)
-			go func() { took <- m.timedPut(leaseKey, 1) }()
+			go func() { took <- m.renew(leaseKey, usualLease) }()
 			time.Sleep(after)
 			event(m)
 			if got := <-took; got != after {
@@ -95,7 +122,7 @@ func TestHeartbeatsShareUploads(t *testing.T) {
 				time.Sleep(330 * time.Millisecond)
 				leaders.Go(func() {
 					for time.Now().Before(end) {
-						m.timedPut(fmt.Sprint(leaseKey, i), 1)
+						m.renew(fmt.Sprint(leaseKey, i), usualLease)
 						time.Sleep(2 * time.Second)
 					}
 				})
