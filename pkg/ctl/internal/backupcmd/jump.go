@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/history/restore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -14,12 +15,13 @@ import (
 func JumpFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "keep-revisions", Usage: "don't jump: continue right after the last revision, and keep the history; only if no client has seen a later one"},
-		aboveRevisionFlag(),
+		AboveRevisionFlag(),
 		&cli.BoolFlag{Name: "bump-revision", Usage: "jump, which is the default"},
 	}
 }
 
-func aboveRevisionFlag() cli.Flag {
+// AboveRevisionFlag returns the one of JumpFlags that raises the jump.
+func AboveRevisionFlag() cli.Flag {
 	return &cli.Int64Flag{Name: "above-revision", Usage: "make revisions jump above this `REVISION` too, if clients have seen it elsewhere"}
 }
 
@@ -50,6 +52,23 @@ func ChosenJump(c *command.Call) (JumpChoice, error) {
 		return j, command.WrongUse("--keep-revisions contradicts --bump-revision and --above-revision: give one")
 	}
 	return j, nil
+}
+
+// From returns the Past that a jump from a source must exceed. source is the source's cluster.json, or zero.
+//
+// A source that a restore has retired has successors, whose revisions it doesn't record. Each further restore has added
+// billions to them, so the clock is not above them, and only the operator can tell where they have got to.
+func (j JumpChoice) From(source registry.Cluster) (restore.Past, error) {
+	past, next := j.Past.With(record.Pos{Epoch: source.Epoch}), source.Move
+	if !j.Jump || source.Durability.Mode != registry.ModeRetired || !next.IsRestore() {
+		return past, nil
+	}
+	if j.Past.Revision == 0 {
+		return past, fmt.Errorf("a restore into %s has replaced this cluster, so clients may have seen revisions that this bucket doesn't know. "+
+			"Give the highest as --above-revision: netsyctl status shows it for the bucket that served last. If none has served since, give %d",
+			next.To, next.Restore.Origin)
+	}
+	return past.With(record.Pos{Epoch: next.Restore.JumpEpoch, Revision: next.Restore.Origin}), nil
 }
 
 // ShowJump describes a jump in a table.

@@ -55,7 +55,7 @@ A node's disk is not encrypted. If the old bucket was, pass the master key to en
 			&cli.StringFlag{Name: "from-data-dir", Usage: "a node's data `DIRECTORY`, or a copy of it"},
 			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},
 		}, intoFlags(), []cli.Flag{
-			aboveRevisionFlag(),
+			AboveRevisionFlag(),
 			&cli.BoolFlag{Name: "accept-damage", Usage: "use a disk that is known to be damaged, although values may be wrong or missing"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds and the master keys to be used, and write nothing"},
 			command.TempDirFlag("three copies of the data"),

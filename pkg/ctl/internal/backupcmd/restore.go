@@ -53,7 +53,8 @@ are fetched from a node, or else waited for. If the requested point is no longer
 the nearest available ones. If it grants access that was revoked later, you must choose with --auth.
 
 The new cluster's revisions jump far above any that clients have seen, so clients that watch can keep
-running, and list again. --keep-revisions keeps the revisions and the history instead.
+running, and list again. --keep-revisions keeps the revisions and the history instead. A source that
+a restore has retired needs --above-revision, because it doesn't know its successors' revisions.
 
 A copy in a second bucket is restored to its end by default. You can also pass a file written by --out as
 --bucket. If the source is encrypted, the result is encrypted with the same master keys.
@@ -286,9 +287,15 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	} else if settingsErr == nil {
 		r.into.settings = doc.Record
 	}
+	above := r.jump.Past.With(record.Pos{Epoch: cluster.Epoch})
+	if r.confirm == nil { // with --retire-source, a retired source allows only the restore that has retired it
+		if above, err = r.jump.From(cluster); err != nil {
+			return result, err
+		}
+	}
 	built, err := r.build(ctx, restore.Options{
 		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir, Auth: r.auth,
-		Jump: r.jump.Jump, Past: r.jump.Past.With(record.Pos{Epoch: cluster.Epoch}),
+		Jump: r.jump.Jump, Past: above,
 		Progress: r.Records, Reducing: r.Building,
 	})
 	if err != nil {

@@ -2,11 +2,14 @@ package backupcmd_test
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/ctl/internal/backupcmd"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
+	"github.com/netsy-io/netsy/pkg/ctl/internal/etcdcmd"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
@@ -31,5 +34,20 @@ func TestRetireSource(t *testing.T) {
 	l.Fails("a restore of revision "+good, "status")
 
 	l.Fails("give --at", "export etcd", "--out", filepath.Join(dir, "etcd.db"))
-	l.Run("export etcd", "--at", good, "--out", filepath.Join(dir, "etcd.db"))
+
+	// The retired bucket doesn't know how far its successors have got.
+	const seen = 3e12
+	above := []string{"--above-revision", strconv.Itoa(seen), "-o", "json"}
+	export, again := []string{"--at", good, "--out", filepath.Join(dir, "etcd.db")}, []string{"--at", good, "--into", filepath.Join(dir, "again")}
+	l.Fails("--above-revision", "export etcd", export...)
+	l.Fails("--above-revision", "restore", again...)
+	var exported etcdcmd.ExportResult
+	var restored backupcmd.RestoreResult
+	l.JSON(&exported, "export etcd", append(export, above...)...)
+	l.JSON(&restored, "restore", append(again, above...)...)
+	if exported.Restore.Bump <= seen || restored.JumpedTo <= seen {
+		t.Errorf("the export jumps by %d and the restore to %d, want both above %d", exported.Restore.Bump, restored.JumpedTo, int64(seen))
+	}
+	l.Run("restore", "--at", good, "--keep-revisions", "--into", filepath.Join(dir, "trial"))
+	l.Says(l.Run("restore", append(restore, "--yes")...), "now retired") // repeating the restore needs nothing
 }

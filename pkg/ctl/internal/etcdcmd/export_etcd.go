@@ -42,6 +42,7 @@ for the full procedure.
 			&cli.StringFlag{Name: "initial-cluster", Usage: "for the printed commands: etcd's members, as `NAME=PEER_URL,...` (default: those that the bucket records)"},
 			&cli.StringFlag{Name: "etcd-data-dir", Usage: "for the printed commands: the `DIRECTORY` of etcd's --data-dir"},
 			&cli.BoolFlag{Name: "keep-revisions", Usage: "for the printed commands: don't jump, but continue right after the last revision, so that watches resume; all nodes must have stopped"},
+			backupcmd.AboveRevisionFlag(),
 			past.AtFlag(),
 			backupcmd.AuthFlag(),
 		},
@@ -59,6 +60,10 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	auth, err := backupcmd.ChosenAuth(c)
+	if err != nil {
+		return nil, err
+	}
+	jump, err := backupcmd.ChosenJump(c)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +87,11 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 	if members == nil {
 		members = recordedMembers(doc.Cutover)
 	}
-	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: !c.Bool("keep-revisions")}
+	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: jump.Jump}
+	if ex.above, err = jump.From(doc.Cluster); err != nil {
+		return nil, err
+	}
+	ex.above.InFile = b.IsFile()
 	if !ex.jump && at == (replay.Moment{}) {
 		if err := ex.checkStopped(c.Context, doc.Cluster); err != nil {
 			return nil, err
@@ -112,9 +121,10 @@ type etcdExport struct {
 	*command.Bucket
 	*past.Reader
 	*command.Progress
-	auth restore.Auth
-	dir  string
-	jump bool // the printed commands make revisions jump
+	auth  restore.Auth
+	dir   string
+	jump  bool         // the printed commands make revisions jump
+	above restore.Past // what the jump must exceed, besides the bucket's history
 }
 
 // checkStopped refuses --keep-revisions if clients may see later revisions than the bucket has. The last node that stops
@@ -166,7 +176,7 @@ func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string
 	result.LastWrite = read.At.Time
 	if ex.jump {
 		last := d.Info().Last.Revision
-		target, err := restore.JumpTarget(ctx, ex.Store, restore.Past{Revision: last, InFile: ex.IsFile()})
+		target, err := restore.JumpTarget(ctx, ex.Store, ex.above.With(record.Pos{Revision: last}))
 		if err != nil {
 			return result, err
 		}
