@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -28,8 +29,8 @@ type FetchOptions struct {
 // ErrWentOn means that the server was written to while it was read.
 var ErrWentOn = errors.New("etcdsnap: the server's data changed")
 
-// ErrUsers means that the server has users or roles. Only its snapshot has their passwords.
-var ErrUsers = errors.New("etcdsnap: the server has users or roles, which can't be copied from it while it runs")
+// ErrUsers means that the server has users or roles, or refuses to list them. Only its snapshot has their passwords.
+var ErrUsers = errors.New("etcdsnap: users and roles can't be copied from a running server")
 
 // Fetch copies all keys at one revision from a running etcd-compatible server. The resulting File resembles the
 // snapshot of a freshly compacted etcd. The server must support Range, and also LeaseTimeToLive if it assigns real
@@ -150,11 +151,11 @@ func (f *fetch) checkNoUsers(ctx context.Context) error {
 	case code == codes.Unimplemented: // as in kine
 		return nil
 	case code == codes.PermissionDenied, code == codes.Unauthenticated, errors.Is(err, rpctypes.ErrGRPCUserEmpty):
-		return fmt.Errorf("%w (Auth is on: %s)", ErrUsers, status.Convert(err).Message())
+		return fmt.Errorf("%w, and this one refuses to say whether it has any (%s)", ErrUsers, status.Convert(err).Message())
 	case err != nil:
 		return fmt.Errorf("etcdsnap: listing the server's users and roles: %w", err)
 	case len(users.Users)+len(roles.Roles) > 0:
-		return fmt.Errorf("%w (%d users, %d roles)", ErrUsers, len(users.Users), len(roles.Roles))
+		return fmt.Errorf("%w, and this one has %s and %s", ErrUsers, text.Plural(len(users.Users), "user"), text.Plural(len(roles.Roles), "role"))
 	}
 	return nil
 }
