@@ -76,7 +76,8 @@ credentials:
   # A Secret with key.json, a Google service account's key or a workload identity configuration.
   gcsSecret: ""
 
-# Encrypts all data in the bucket with a master key of yours (docs/encryption.md). Set keySecret or kms.socket.
+# Encrypts all data in the bucket with a master key of yours (docs/encryption.md). Set keySecret or kms.socket,
+# unless you have created the cluster with netsyctl init --allow-unencrypted.
 encryption:
   # A Secret whose key "master.key" is a file of netsyctl encryption generate. Pods read it when they start, so give
   # a new master key a new Secret.
@@ -126,8 +127,8 @@ nodes:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {memory: 2Gi}
   persistence:
-    # false: an emptyDir instead of a volume claim. Pods that die together then take their last writes with them,
-    # unless cluster.replication.quorum is 0 (docs/kubernetes-deployment.md).
+    # false: an emptyDir instead of a volume claim. Each write then waits for the bucket, which is slower and
+    # costs more (docs/kubernetes-deployment.md).
     enabled: true
     size: 10Gi
     storageClassName: "" # the cluster's default

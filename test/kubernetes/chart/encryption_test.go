@@ -22,10 +22,10 @@ func TestEncryption(t *testing.T) {
 		{`{keySecret: master}`, "/etc/netsy/encryption/master.key", func(_ corev1.PodSpec, v corev1.Volume) bool {
 			return v.Secret != nil && v.Secret.SecretName == "master"
 		}},
-		{`{kms: {socket: ` + socket + `}}`, "unix://" + socket, func(_ corev1.PodSpec, v corev1.Volume) bool {
+		{`{keySecret: "", kms: {socket: ` + socket + `}}`, "unix://" + socket, func(_ corev1.PodSpec, v corev1.Volume) bool {
 			return v.HostPath != nil && v.HostPath.Path == path.Dir(socket)
 		}},
-		{`{kms: {socket: ` + socket + `, sidecar: {name: kms, image: plugin}}}`, "unix://" + socket, func(pod corev1.PodSpec, v corev1.Volume) bool {
+		{`{keySecret: "", kms: {socket: ` + socket + `, sidecar: {name: kms, image: plugin}}}`, "unix://" + socket, func(pod corev1.PodSpec, v corev1.Volume) bool {
 			plugin := pod.InitContainers[0]
 			return v.EmptyDir != nil && *plugin.RestartPolicy == corev1.ContainerRestartPolicyAlways && *plugin.SecurityContext.RunAsNonRoot &&
 				reflect.DeepEqual(plugin.VolumeMounts, []corev1.VolumeMount{{Name: v.Name, MountPath: path.Dir(socket)}})

@@ -652,3 +652,26 @@ func TestDisks(t *testing.T) {
 		}
 	}
 }
+
+// Pods that die together take their emptyDirs with them, so a quorum of those must acknowledge nothing.
+func TestEmptyDirsWaitForTheBucket(t *testing.T) {
+	const emptyDirs = `{nodes: {persistence: {enabled: false}}}`
+	example := chartDir + "/ci/s3-irsa.yaml"
+	for _, c := range []struct {
+		disks, cluster string
+		want           int
+	}{
+		{`{}`, `{}`, config.QuorumMajority},
+		{emptyDirs, `{}`, 0},
+		{emptyDirs, `{cluster: {replication: {quorum: 0}}}`, 0},
+	} {
+		cm := get[corev1.ConfigMap](t, mustRender(t, values(t, example, c.disks, c.cluster)), "ConfigMap/prod-netsy")
+		file, err := config.Parse("cluster.jsonc", []byte(cm.Data["cluster.jsonc"]))
+		check(t, err)
+		testutil.Equal(t, c.disks+c.cluster+": the quorum", file.Replication.Quorum, c.want)
+	}
+	_, err := render(t, release, values(t, example, emptyDirs, `{cluster: {replication: {quorum: 1}}}`))
+	if err == nil || !strings.Contains(err.Error(), "a quorum of emptyDirs") {
+		t.Errorf("an explicit quorum of emptyDirs: got %v, want a refusal", err)
+	}
+}

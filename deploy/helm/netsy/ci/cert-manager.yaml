@@ -9,6 +9,8 @@ serviceAccount:
   name: netsy
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netsy
+encryption:
+  keySecret: netsy-key
 tls:
   source: certManagerCSI
   certManagerCSI:

@@ -7,6 +7,8 @@ cluster:
 credentials:
   gcsSecret: netsy-gcs
 ipFamily: IPv6
+encryption:
+  keySecret: netsy-key
 tls:
   source: secret
   nodesSecret: netsy-nodes-tls

@@ -4,6 +4,8 @@ cluster:
   storage:
     provider: gcs
     bucket_name: my-netsy-bucket
+encryption:
+  keySecret: netsy-key
 tls:
   source: secret
   nodesSecret: netsy-nodes-tls

@@ -13,6 +13,8 @@ cluster:
     threshold_records: 1073741824
 credentials:
   s3Secret: netsy-s3
+encryption:
+  keySecret: netsy-key
 tls:
   source: secret
   nodesSecret: netsy-nodes-tls

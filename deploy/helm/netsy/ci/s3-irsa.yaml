@@ -20,6 +20,8 @@ compactor:
   serviceAccount:
     annotations:
       eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netsy-compactor
+encryption:
+  keySecret: netsy-key
 tls:
   source: secret
   nodesSecret: netsy-nodes-tls

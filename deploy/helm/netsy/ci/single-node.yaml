@@ -8,6 +8,8 @@ cluster:
     region: eu-central-1
 credentials:
   s3Secret: netsy-s3
+encryption:
+  keySecret: netsy-key
 tls:
   source: secret
   nodesSecret: netsy-nodes-tls

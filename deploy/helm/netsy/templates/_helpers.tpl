@@ -109,8 +109,17 @@ app.kubernetes.io/component: {{ .component }}
 {{- end -}}
 {{- end -}}
 
+{{/* Pods that die together take their emptyDirs with them, so without claims only the bucket may acknowledge a write. */}}
 {{- define "netsy.clusterFile" -}}
-{{ toPrettyJson .Values.cluster }}
+{{- $cluster := deepCopy .Values.cluster -}}
+{{- if not .Values.nodes.persistence.enabled -}}
+  {{- $replication := default dict $cluster.replication -}}
+  {{- if ne (toString (dig "quorum" 0 $replication)) "0" -}}
+    {{- fail "a quorum of emptyDirs would lose acknowledged writes when pods die together. Remove cluster.replication.quorum, or set nodes.persistence.enabled" -}}
+  {{- end -}}
+  {{- $_ := set $cluster "replication" (set $replication "quorum" 0) -}}
+{{- end -}}
+{{ toPrettyJson $cluster }}
 {{- end -}}
 
 {{- define "netsy.hasLossWindow" -}}
