@@ -28,6 +28,7 @@ type config struct {
 	CertFile      string   `json:"datastore-certfile"`
 	KeyFile       string   `json:"datastore-keyfile"`
 	Token         string   `json:"token"`
+	TokenFile     string   `json:"token-file"`
 	APIServerArgs []string `json:"kube-apiserver-arg"`
 }
 
@@ -48,6 +49,13 @@ func run(ctx context.Context, path string) error {
 	var c config
 	if err := yaml.UnmarshalStrict(text, &c); err != nil {
 		return err
+	}
+	if c.TokenFile != "" {
+		token, err := os.ReadFile(c.TokenFile)
+		if err != nil {
+			return err
+		}
+		c.Token = strings.TrimSpace(string(token))
 	}
 	etcd, err := endpoint.Listen(ctx, endpoint.Config{
 		Endpoint: c.Endpoint, BackendTLSConfig: tls.Config{CAFile: c.CAFile, CertFile: c.CertFile, KeyFile: c.KeyFile},
