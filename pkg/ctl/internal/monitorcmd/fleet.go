@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -29,6 +32,11 @@ var errRowTimeout = fmt.Errorf("its status could not be read within %v", rowTime
 
 // readFleet reads the status of each cluster directly below the target's prefix.
 func readFleet(c *command.Call) (command.Result, error) {
+	if dir := c.String("key-dir"); dir != "" {
+		if _, err := os.ReadDir(dir); err != nil {
+			return nil, command.WrongUse("--key-dir: %v", err)
+		}
+	}
 	b, err := c.OpenBucket()
 	if err != nil {
 		return nil, unobserved(c, err)
@@ -76,7 +84,7 @@ func readChild(parent *command.Call, name string) (row fleetRow, other string) {
 		}
 		return failedRow(name, advice.Netsyctl("status", "--bucket", parent.Target.ChildURL(name)).String(), err)
 	}
-	t, err := parent.Target.Child(ctx, name)
+	t, err := parent.Target.Child(ctx, name, keyOf(parent, name))
 	if err != nil {
 		return failed(err), ""
 	}
@@ -95,6 +103,17 @@ func readChild(parent *command.Call, name string) (row fleetRow, other string) {
 		return failed(err), ""
 	}
 	return rowOf(name, c.Advice.Line(advice.Netsyctl("status")), result, err), ""
+}
+
+// keyOf returns the master key of the named cluster: its file in --key-dir, or else the command's own key.
+func keyOf(c *command.Call, name string) string {
+	if dir := c.String("key-dir"); dir != "" {
+		file := filepath.Join(dir, name+".key")
+		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+			return file
+		}
+	}
+	return c.Target.MasterKey()
 }
 
 // awaitsRestore reports whether a restore has retired the cluster, and has not finished.

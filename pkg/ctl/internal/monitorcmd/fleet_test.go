@@ -110,3 +110,15 @@ func TestClusterIsCalledByItsPrefix(t *testing.T) {
 		testutil.Equal(t, fmt.Sprintf("whether %s confirms (%v)", answer, err), err == nil, answer != "tenant-b")
 	}
 }
+
+// The test of the guide to hosted control planes shows that each cluster gets its own key.
+func TestKeyDirIsChecked(t *testing.T) {
+	dir, keys := t.TempDir(), t.TempDir()
+	stoppedTenant(t, filepath.Join(dir, "b"), nil)
+	testutil.Contains(t, "a cluster without a key", ctltest.MustRun(t, "status", "--all", "--bucket", dir, "--key-dir", keys), "1 stopped")
+
+	_, err := ctltest.Run(t, "status", "--all", "--bucket", dir, "--key-dir", filepath.Join(keys, "missing"))
+	ctltest.WantExit(t, "a missing directory", err, ctltest.ExitInconclusive, "--key-dir")
+	_, err = ctltest.Run(t, "status", "--bucket", filepath.Join(dir, "b"), "--key-dir", keys)
+	ctltest.WantExit(t, "one cluster", err, ctltest.ExitInconclusive, "is for --all")
+}

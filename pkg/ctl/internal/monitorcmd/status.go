@@ -45,7 +45,7 @@ Exit status: 0 no serious problem, 1 the command failed, a document is unreadabl
 cluster, 2 usage error, 3 client requests are failing or blocked, or the current state can't be restored.
 
   netsyctl status --bucket s3://name/prefix
-  netsyctl status --bucket s3://name/tenants --all
+  netsyctl status --bucket s3://name/tenants --all --key-dir keys
   netsyctl status --bucket s3://name/prefix --data-dir /var/lib/netsy
   netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
     --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
@@ -53,6 +53,7 @@ cluster, 2 usage error, 3 client requests are failing or blocked, or the current
 		Shared: command.Cluster | command.Nodes | command.SecondBucket | command.Output,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Usage: "show every cluster directly below the bucket's prefix"},
+			&cli.StringFlag{Name: "key-dir", Usage: "with --all: a `DIRECTORY` that has each cluster's master key as NAME.key"},
 			&cli.StringFlag{Name: "data-dir", Usage: "also compare the data `DIRECTORY` of a stopped node with the bucket"},
 			&cli.BoolFlag{Name: "check", Usage: "download and check everything a new node would load, instead of trusting the cluster's last check"},
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
@@ -70,6 +71,8 @@ func runStatus(c *command.Call) (command.Result, error) {
 			return nil, command.WrongUse("--check and --data-dir are for one cluster: leave them out, or --all")
 		}
 		read = readFleet
+	} else if c.IsSet("key-dir") {
+		return nil, command.WrongUse("--key-dir is for --all: give one cluster's key as --encryption-key")
 	}
 	b, err := c.OpenBucket()
 	switch {

@@ -29,8 +29,8 @@ func (t *Target) Children(ctx context.Context) ([]string, error) {
 	return parent.Children(ctx)
 }
 
-// Child opens one of the Children with t's master key and certificate. The caller must close it.
-func (t *Target) Child(ctx context.Context, name string) (*Target, error) {
+// Child opens one of the Children with the given master key, and t's certificate. The caller must close it.
+func (t *Target) Child(ctx context.Context, name, masterKey string) (*Target, error) {
 	parent, err := t.parent()
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (t *Target) Child(ctx context.Context, name string) (*Target, error) {
 		names: t.names, settings: config.BucketDefaults(), warn: t.warn,
 		strayCertificate: true, // only some of the clusters may have a CA
 	}
-	child.names.Bucket, child.names.Config, child.names.EncryptionKey = t.ChildURL(name), "", t.MasterKey()
+	child.names.Bucket, child.names.Config, child.names.EncryptionKey = t.ChildURL(name), "", masterKey
 	child.settings.Storage = t.settings.Storage
 	child.settings.Storage.KeyPrefix = path.Join(t.settings.Storage.KeyPrefix, name)
 	if err := child.readClusterID(ctx, st); err != nil {
