@@ -24,6 +24,7 @@ import (
 const description = `A compactor needs nothing but the bucket (--bucket, or the cluster file's), and some local
 disk for the snapshot being built. It can be killed at any time.
 
+   export NETSY_ENCRYPTION_KEY=master.key
    netsy-compactor --bucket s3://my-bucket/prod --once     # for timers and CronJobs
    netsy-compactor --bucket s3://my-bucket/prod            # a service
    netsy-compactor --bucket s3://my-bucket/prod --dry-run  # only print the plan
@@ -40,10 +41,11 @@ With --backup-bucket, or backup.bucket in the cluster file, it also keeps a copy
 second bucket. With --backup-only it does nothing else, and only reads the first.
 
 With --follow-etcd it keeps a continuous backup of an etcd, which it only reads, in a bucket
-or prefix that is empty at first. It then makes a pass every five minutes, unless --interval
-is set, and its health port, with the status page, is 8083. See docs/guides/follow-etcd.md.
+or prefix that is empty at first. A remote one needs a master key, or --allow-unencrypted.
+It then makes a pass every five minutes, unless --interval is set, and its health port,
+with the status page, is 8083. See docs/guides/follow-etcd.md.
 
-   netsy-compactor --bucket s3://my-bucket/etcd --follow-etcd http://127.0.0.1:2379
+   netsy-compactor --bucket s3://my-bucket/etcd --encryption-key master.key --follow-etcd http://127.0.0.1:2379
 
 Exit status of --once and --dry-run: 0 if the pass completed, even if there was nothing
 to do or another compactor has or took the lock; 1 after any failure, even one that the

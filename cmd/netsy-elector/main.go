@@ -16,7 +16,7 @@ import (
 const description = `Electors need nothing but the bucket (--bucket, or the cluster file's) and access to the
 nodes' peer ports. They are stateless: any of them can be killed at any time.
 
-   netsy-elector --bucket s3://my-bucket/prod
+   netsy-elector --bucket s3://my-bucket/prod --encryption-key master.key
 
    NETSY_CONFIG=/etc/netsy/cluster.jsonc NETSY_NODE_ID=elector-1 \
    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/elector-elector-1.crt \

@@ -15,7 +15,7 @@ import (
 
 // synopsis follows two lines of heading, and must fit a terminal of 80 by 24 with them.
 const synopsis = `ONE COMMAND, on one machine or on three: a node, an elector and a compactor
-   netsy-node --bucket s3://my-bucket/prod
+   netsy-node --bucket s3://my-bucket/prod --encryption-key master.key
 
 SPLIT ROLES, with electors and a compactor on other machines:
    netsy-node --bucket URL --with-elector=false --with-compactor=false

@@ -1,10 +1,15 @@
 #cloud-config
 # User data of an AWS launch template, for an auto-scaling group of Netsy nodes: min = max = desired = 3, with a subnet
 # in each of three zones. docs/vms.md explains it. Replace my-*, eu-central-1, and the group's name netsy-prod.
-# The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/iam.md), and
-# autoscaling:CompleteLifecycleAction and RecordLifecycleActionHeartbeat on the group.
+# The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/iam.md), ssm:GetParameter on
+# the master key, and autoscaling:CompleteLifecycleAction and RecordLifecycleActionHeartbeat on the group.
 # Open TCP ports 2381 and 8443 among the machines.
-# The nodes wait until you have created the cluster, once, with netsyctl init.
+#
+# The nodes wait until you have created the key and the cluster, once. Keep a copy of the key.
+#
+#   netsyctl encryption generate master.key
+#   aws ssm put-parameter --name /netsy-prod/master.key --type SecureString --value file://master.key
+#   netsyctl init --bucket 's3://my-netsy-bucket/prod?region=eu-central-1' --encryption-key master.key
 #
 # The group checks /keepz through a target group. AWS checks a target group only while a listener uses it, so give it a
 # listener on an internal Network Load Balancer, and open port 8080 to that load balancer:
@@ -33,6 +38,7 @@ write_files:
     permissions: "0600"
     content: |
       NETSY_BUCKET=s3://my-netsy-bucket/prod?region=eu-central-1
+      NETSY_ENCRYPTION_KEY=/etc/netsy/master.key
       NETSY_LOG_FORMAT=json
   - path: /usr/local/lib/netsy/lifecycle
     permissions: "0755"
@@ -158,6 +164,8 @@ runcmd:
   # These units start first, so that they give up the machine if a later command never succeeds.
   - systemctl enable --now --no-block netsy-join.service netsy-leave.service
   - retry() { until "$@"; do sleep 5; done; }
+  # User data is no secret, so the key is not in it. Installing the package gives the key its owner.
+  - (umask 077; retry aws ssm get-parameter --region eu-central-1 --name /netsy-prod/master.key --with-decryption --query Parameter.Value --output text > /etc/netsy/master.key)
   # Better: bake the package into the image. --force-confold keeps the settings written above.
   - retry aws s3 cp "s3://my-packages/netsy_1.0.0-1_amd64.deb" /run/netsy.deb
   - retry apt-get install -y -o DPkg::Lock::Timeout=60 -o Dpkg::Options::=--force-confold /run/netsy.deb

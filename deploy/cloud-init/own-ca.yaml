@@ -3,7 +3,8 @@
 # package in the image. The agent must write
 #   /etc/netsy/tls/ca.crt, node.crt   the CA and this machine's certificate, mode 0644
 #   /etc/netsy/tls/node.key           its key, root:netsy 0640
-# and renew them before they expire. The certificate needs the usages serverAuth and clientAuth, the DNS name
+#   /etc/netsy/master.key             the key that you gave to netsyctl init, root:netsy 0640
+# and renew the certificates before they expire. The certificate needs the usages serverAuth and clientAuth, the DNS name
 # and IP address that clients dial, and one URI SAN: netsy://prod/peer/{node_id}, or for an elector
 # netsy://prod/elector/{node_id}. The node restarts every 5 seconds until the files exist, and reloads them
 # when they change. Replace {{ ... }} per machine. See docs/vms.md.
@@ -13,7 +14,8 @@ write_files:
     content: |
       {
         "cluster_id": "prod",
-        "storage": {"provider": "s3", "bucket_name": "my-netsy-bucket", "region": "eu-central-1"}
+        "storage": {"provider": "s3", "bucket_name": "my-netsy-bucket", "region": "eu-central-1"},
+        "encryption": {"key": "/etc/netsy/master.key"}
       }
   - path: /etc/netsy/node.env
     permissions: "0600"

@@ -12,7 +12,7 @@
 #   etcdctl --endpoints https://localhost:12378 --cacert certs/ca.crt \
 #     --cert certs/client-etcdctl.crt --key certs/client-etcdctl.key put hello world
 #
-# `down` keeps the data, and `down --volumes` removes it with the certificates. This setup is not for
+# `down` keeps the data, and `down --volumes` removes it with the keys. This setup is not for
 # production: the S3 keys are in this file, and every service can read every private key.
 name: netsy
 
@@ -29,6 +29,7 @@ x-netsy: &netsy
 
 x-environment: &environment
   NETSY_CONFIG: /etc/netsy/cluster.jsonc
+  NETSY_ENCRYPTION_KEY: /certs/master.key
   NETSY_TLS_CA: /certs/ca.crt
   AWS_ACCESS_KEY_ID: netsy
   AWS_SECRET_ACCESS_KEY: netsy-local-only
@@ -49,7 +50,8 @@ volumes:
   node-3: {}
 
 services:
-  # Creates a CA and certificates for the nodes and etcdctl once, and gives the volumes to the programs' user.
+  # Creates the master key, a CA and certificates for the nodes and etcdctl once, and gives the volumes to the
+  # programs' user.
   init:
     image: netsy-tools:local
     build:
@@ -67,6 +69,7 @@ services:
           done
           netsyctl cert client --force --dir /certs etcdctl
         fi
+        [ -f /certs/master.key ] || netsyctl encryption generate /certs/master.key
         chown -R 65532:65532 /certs /node-1 /node-2 /node-3
     volumes: [certs:/certs, node-1:/node-1, node-2:/node-2, node-3:/node-3]
 
@@ -135,7 +138,9 @@ services:
     depends_on: *after
     environment:
       NETSY_CONFIG: /etc/netsy/cluster.jsonc
+      NETSY_ENCRYPTION_KEY: /certs/master.key
       AWS_ACCESS_KEY_ID: netsy
       AWS_SECRET_ACCESS_KEY: netsy-local-only
     configs: [{source: cluster, target: /etc/netsy/cluster.jsonc}]
+    volumes: [certs:/certs:ro]
     tmpfs: [/tmp]

@@ -154,6 +154,13 @@ func (s *State) HasRecords() bool {
 	return s.Has(objectlog.ChunkPrefix, objectlog.SnapshotPrefix, BootstrapKey)
 }
 
+// HasWrites is like HasRecords, but ignores a snapshot of revision 1, such as that of netsyctl init. As in etcd, a client's
+// first write has revision 2.
+func (s *State) HasWrites() bool {
+	return s.Has(objectlog.ChunkPrefix, BootstrapKey) ||
+		slices.ContainsFunc(s.Snapshots().Files, func(f objectlog.File) bool { return f.Revision > 1 })
+}
+
 // InUse reports whether the bucket has a cluster.json or a node's registration.
 func (s *State) InUse() bool { return s.Head() != nil || s.Has(registry.NodesPrefix) }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/xrash/smetrics"
 
+	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/redact"
 )
 
@@ -24,7 +25,17 @@ var encryptionSettings = []setting{
 		at: func(p *Process) *string { return &p.EncryptionKey },
 		doc: "The master key with which the data in the bucket is encrypted: a key file (netsyctl encryption generate), " +
 			"or unix:///PATH of a KMS v2 plugin's socket."},
+	{flag: "allow-unencrypted", env: "NETSY_ALLOW_UNENCRYPTED", def: "false", isSwitch: true, programs: allPrograms,
+		at: func(p *Process) *string { return &p.AllowUnencrypted }, canonical: canonicalBool,
+		doc: "true or false: whether a follower, or a command that this process suggests, may begin a history in a remote bucket without a master key. " +
+			"An existing cluster doesn't need it."},
 }
+
+// SuggestedKey is the key file that messages name while the operator has none.
+const SuggestedKey = "master.key"
+
+// GenerateKey returns the command that makes SuggestedKey.
+func GenerateKey() advice.Command { return advice.Netsyctl("encryption", "generate", SuggestedKey) }
 
 // masterKey checks a setting that names a master key. Its errors don't quote the setting, which may be the key itself.
 func masterKey(s string) error {

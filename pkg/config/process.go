@@ -28,6 +28,7 @@ type Process struct {
 	Bucket                      string // a URL (see ParseBucket); if empty, ConfigFile names the bucket
 	BackupBucket                string // a URL; overrides Cluster.Backup.Bucket
 	EncryptionKey               string // overrides Cluster.Encryption.Key
+	AllowUnencrypted            string // "true" or "false"
 	AcceptQuorumLossAfter       string // overrides Cluster.Durability.AcceptQuorumLossAfter
 	CredentialsDir              string // see open.Config
 	ConfigFile, NodeID, DataDir string
@@ -257,11 +258,10 @@ func (r *resolver) checkNames() {
 	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || (d != 0 && d < time.Second)) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)
 	}
-	if !slices.Contains(switches, p.StatusPage) {
-		r.add("status-page", "must be one of %v (got %q)", switches, p.StatusPage)
-	}
-	if !slices.Contains(switches, p.EnablePprof) {
-		r.add("enable-pprof", "must be one of %v (got %q)", switches, p.EnablePprof)
+	for _, flag := range []string{"status-page", "enable-pprof", "allow-unencrypted"} {
+		if value := *settingOf(flag).at(p); !slices.Contains(switches, value) {
+			r.add(flag, "must be one of %v (got %q)", switches, value)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/monitorcmd"
+	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -20,6 +21,7 @@ const (
 	exitFailed       = 1 // the command failed, or the check found a problem
 	exitInconclusive = 2 // usage error, or the check could not be completed
 	exitTrouble      = 3 // status only: client requests are failing or blocked
+	exitHasCluster   = 4 // init only: a cluster is there, and nothing was changed
 )
 
 // Message formats err for printing, with secrets redacted. args is the command line that failed.
@@ -43,6 +45,8 @@ func ExitStatus(err error) int {
 		return exitInconclusive
 	case errors.Is(err, monitorcmd.ErrTrouble):
 		return exitTrouble
+	case errors.Is(err, newbucket.ErrHasCluster):
+		return exitHasCluster
 	default:
 		return exitFailed
 	}

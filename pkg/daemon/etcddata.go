@@ -75,30 +75,41 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 	if ahead, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, awaitsCutover); ahead {
 		return "etcd needs them until the cutover has ended, so give this node its own --data-dir"
 	}
-	command := func(target ...string) string {
+	first, keyFlags := server.AdviseKey(p)
+	command := func(flags ...string) string {
 		words := advice.Netsyctl("import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check")
-		if key := p.Cluster.Encryption.Key; key != "" {
-			words = append(words, "--encryption-key", key)
-		}
-		return text.Command(slices.Concat(words, target)...)
+		return text.Command(slices.Concat(words, keyFlags, flags)...)
+	}
+	// No client has seen a later revision than the member that stopped last, so its file needs no jump.
+	importOwn := func(target ...string) string {
+		return fmt.Sprintf("Stop etcd's clients, then all of its members, and %simport the data once, on the member that stopped last: %s",
+			first, command(append([]string{"--keep-revisions"}, target...)...))
+	}
+	const thenStart = "Then start every member with that NETSY_BUCKET and a new data directory, and keep the old one"
+	// The import will report any error of the bucket.
+	if written, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, (*bucket.State).HasWrites); written {
+		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+
+			"snapshot, %simport them into an empty prefix: %s. %s", p.Cluster.Storage.URL(), member, first, command("--bucket", freshURL(p)), thenStart)
+	}
+	if taken, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); taken {
+		return fmt.Sprintf("%s holds an empty cluster, so the import needs another prefix. %s. %s",
+			p.Cluster.Storage.URL(), importOwn("--bucket", freshURL(p)), thenStart)
 	}
 	target := []string{"--bucket", bucketURL(p)}
 	if p.Bucket == "" {
 		target = []string{"--config", p.ConfigFile}
 	}
-	if filled, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); filled { // the import will report any bucket error
-		path, query, _ := strings.Cut(bucketURL(p), "?")
-		path = strings.TrimSuffix(path, "/")
-		if p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
-			path += "-restored/netsy" // a cluster at the bucket's root uses every prefix, so suggest another bucket
-		}
-		fresh := strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
-		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+
-			"snapshot, import them into an empty prefix: %s. Then start every member with that NETSY_BUCKET and a new data directory, and keep the old one",
-			p.Cluster.Storage.URL(), member, command("--bucket", fresh))
+	return fmt.Sprintf("%s. Then move %s away on every member", importOwn(target...), member)
+}
+
+// freshURL returns an unused prefix beside the process's own.
+func freshURL(p *config.Process) string {
+	path, query, _ := strings.Cut(bucketURL(p), "?")
+	path = strings.TrimSuffix(path, "/")
+	if p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
+		path += "-restored/netsy" // a cluster at the bucket's root uses every prefix, so suggest another bucket
 	}
-	return fmt.Sprintf("Stop etcd's clients, then all of its members, and import the data once, on the member that stopped last: %s. "+
-		"Then move %s away on every member", command(target...), member)
+	return strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
 }
 
 // isActiveBucket reports whether dir is a bucket whose data has not been moved elsewhere.

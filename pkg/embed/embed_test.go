@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -242,7 +243,7 @@ func TestStartWaitsForInit(t *testing.T) {
 	o, err := c.serverOptions()
 	must(t, err)
 	o.Store = memstore.New(time.Now)
-	if _, err := start(ctx, o, nil, 0); err == nil || !strings.Contains(err.Error(), "netsyctl init --bucket s3://demo/prod") {
+	if _, err := start(ctx, o, nil, 0); err == nil || !strings.Contains(err.Error(), "netsyctl init --encryption-key master.key --bucket s3://demo/prod") {
 		t.Errorf("got %v, want an error with the command", err)
 	}
 }
@@ -258,6 +259,15 @@ func (w onText) Write(line []byte) (int, error) {
 		w.call()
 	}
 	return len(line), nil
+}
+
+func TestInitOfARemoteBucketNeedsAKey(t *testing.T) {
+	st := memstore.New(time.Now)
+	remote := config.Storage{Provider: config.ProviderS3}
+	if err := initStore(t.Context(), st, remote, "", false); err == nil || !strings.Contains(err.Error(), "call InitUnencrypted") {
+		t.Errorf("got %v, want a refusal that names InitUnencrypted", err)
+	}
+	must(t, initStore(t.Context(), st, remote, "", true))
 }
 
 func TestInit(t *testing.T) {

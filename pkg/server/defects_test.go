@@ -23,11 +23,11 @@ func TestNewClusterIsRefusedInADefectiveBucket(t *testing.T) {
 			inLAN(t, func(l *lan) {
 				st := memstore.New(time.Now)
 				proxy := fault.New(st, dropsRanges)
-				if err := newbucket.Init(l.Context(), proxy, nil, newbucket.Quiet{}); objectstore.DefectOf(err) != objectstore.DefectRanges {
+				if err := newbucket.Init(l.Context(), proxy, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}); objectstore.DefectOf(err) != objectstore.DefectRanges {
 					l.Errorf("init returned %v, want the defect", err)
 				}
 				if initialized { // from a machine that isn't behind the proxy
-					l.must(newbucket.Init(l.Context(), st, nil, newbucket.Quiet{}))
+					l.must(newbucket.Init(l.Context(), st, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
 				}
 				c := l.node("a", proxy, nil)
 				c.role = role

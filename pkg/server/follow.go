@@ -109,10 +109,9 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 
 // admitFollower waits for etcd and the bucket, claims the latter, and opens its keyring.
 func (proc *process) admitFollower(ctx context.Context, etcd *remote.Client) error {
-	hasKey := proc.Cluster.Encryption.Key != ""
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	for {
-		switch err := follow.Claim(ctx, etcd, proc.store, hasKey); {
+		switch err := follow.Claim(ctx, etcd, proc.store, secrecyOf(proc.Process)); {
 		case err == nil:
 			return proc.openKeys(ctx, keyring.RoleCompactor)
 		case follow.IsFinal(err):
@@ -171,7 +170,7 @@ func CheckFollower(ctx context.Context, o Options, f Following, out io.Writer) e
 	c.ports(ctx, keyring.RoleCompactor)
 	c.note("temporary files (--dir)", checkDir(ctx, etcd, f.Dir))
 	if c.store = c.bucket(ctx); c.store != nil {
-		_, err := follow.Admit(ctx, etcd, c.store, c.Cluster.Encryption.Key != "")
+		_, err := follow.Admit(ctx, etcd, c.store, secrecyOf(o.Settings))
 		c.note("this etcd and this bucket", err)
 		c.keyring(ctx)
 	}

@@ -2,8 +2,6 @@ package server
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -25,13 +23,9 @@ func (o Options) mayBegin() bool {
 // adviseInit adds the next steps to admission.ErrNoCluster. The command comes last, because it is the wrong step for an
 // operator who has mistyped the prefix or lost the bucket's contents.
 func (proc *process) adviseInit(err error) error {
-	create := advice.Netsyctl("init")
-	if key := proc.Cluster.Encryption.Key; key != "" {
-		if _, err := os.Stat(key); err == nil { // a file; the operator's shell has another working directory
-			key, _ = filepath.Abs(key)
-		}
-		create = append(create, "--encryption-key", key)
-	}
+	first, keyFlags := AdviseKey(proc.Process)
+	create := append(advice.Netsyctl("init"), keyFlags...)
 	return fmt.Errorf("%w. If your cluster exists, check the bucket's name and prefix; if they are right, see docs/guides/lost-bucket.md. "+
-		"To replace an etcd, first follow it, import it or start the cutover. Only for a new, empty cluster, run this once: %s", err, advice.Fixed(proc.ClusterFlags()...).Line(create))
+		"To replace an etcd, first follow it, import it or start the cutover. Only for a new, empty cluster, %srun this once: %s",
+		err, first, advice.Fixed(proc.ClusterFlags()...).Line(create))
 }

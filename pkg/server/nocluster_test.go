@@ -36,7 +36,7 @@ func TestProcessesWaitForInit(t *testing.T) {
 	if _, err := keyring.GenerateKeyFile(key); err != nil {
 		t.Fatal(err)
 	}
-	for key, printed := range map[string]string{"": "run this once: netsyctl init", key: "netsyctl init --encryption-key " + key} {
+	for key, printed := range map[string]string{"": "make a master key (netsyctl encryption generate master.key)", key: "netsyctl init --encryption-key " + key} {
 		for _, roles := range [][]string{{"node"}, {"bare-node", "elector", "compactor"}} {
 			inLAN(t, func(l *lan) {
 				st := memstore.New(time.Now)
@@ -57,7 +57,7 @@ func TestProcessesWaitForInit(t *testing.T) {
 
 				master, err := keyring.ParseMaster(key)
 				l.must(err)
-				l.must(newbucket.Init(l.Context(), st, master, newbucket.Quiet{}))
+				l.must(newbucket.Init(l.Context(), st, master, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
 				time.Sleep(time.Minute)
 				synctest.Wait() // so that the test may read what the hosts have set
 				for _, h := range hosts {
@@ -69,12 +69,23 @@ func TestProcessesWaitForInit(t *testing.T) {
 	}
 }
 
+// The snapshot of init is no import. Clients of the replaced etcd would be told that their keys don't exist.
+func TestInitDoesNotAdmitEtcdsDirectory(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		c := command{role: "node", name: "n", dir: fastDir(t), store: memstore.New(time.Now), awaitsInit: true}
+		l.must(os.MkdirAll(filepath.Join(c.dir, "member", "snap"), 0o700))
+		l.must(newbucket.Init(l.Context(), c.store, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
+		_, err := l.try(c)
+		l.says(err, "holds etcd's data")
+	})
+}
+
 // The node with the data must be able to stay, so that the operator can rebuild the bucket from it.
 func TestNoClusterBeginsInAnEmptiedBucket(t *testing.T) {
 	for _, restartsElector := range []bool{false, true} {
 		inLAN(t, func(l *lan) {
 			st := memstore.New(time.Now)
-			l.must(newbucket.Init(l.Context(), st, nil, newbucket.Quiet{}))
+			l.must(newbucket.Init(l.Context(), st, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
 			as := func(role, name string) command {
 				return command{role: role, name: name, dir: fastDir(t), store: st, awaitsInit: true}
 			}
@@ -97,7 +108,7 @@ func TestNoClusterBeginsInAnEmptiedBucket(t *testing.T) {
 			old = l.start(old.command)
 			time.Sleep(time.Minute)
 			l.must(old.failure())
-			if err := newbucket.Init(l.Context(), st, nil, newbucket.Quiet{}); !errors.Is(err, newbucket.ErrNotEmpty) {
+			if err := newbucket.Init(l.Context(), st, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}); !errors.Is(err, newbucket.ErrNotEmpty) {
 				l.Fatalf("init beside a node with data: got %v, want ErrNotEmpty", err)
 			}
 			l.wantNoCluster(st)

@@ -1,5 +1,5 @@
-# The user data is that of deploy/cloud-init, with its example values replaced. This file adds the keys, the
-# client listener and the registration at the load balancer.
+# The user data is that of deploy/cloud-init, with its example values replaced. This file adds the server's
+# key, the client listener and the registration at the load balancer.
 locals {
   example = yamldecode(replace(replace(replace(
     file("${path.module}/../../cloud-init/aws-auto-scaling-group.yaml"),
@@ -38,7 +38,7 @@ locals {
         "(umask 077; retry aws ssm get-parameter --name ${key.name} --with-decryption --query Parameter.Value --output text | base64 -d > /etc/netsy/${name})"
       ],
       ["retry aws elbv2 register-targets --target-group-arn ${aws_lb_target_group.clients.arn} --targets Id=$(cat /var/lib/cloud/data/instance-id)"],
-      slice(local.example.runcmd, 2, length(local.example.runcmd)),
+      slice(local.example.runcmd, 3, length(local.example.runcmd)), # without the example's own way to the master key
     )
   })
 }

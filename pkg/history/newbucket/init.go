@@ -20,8 +20,8 @@ var ErrHasCluster = errors.New("already holds a cluster")
 const initMaker = "init"
 
 // Init creates an empty cluster: a snapshot with one internal record, from which the first elector begins. With a master
-// key, which may be nil, the cluster is encrypted. Init changes nothing in a bucket that has data.
-func Init(ctx context.Context, st objectstore.Store, master keyring.Master, p Progress) error {
+// key, which may be nil if secrecy allows that, the cluster is encrypted. Init changes nothing in a bucket that has data.
+func Init(ctx context.Context, st objectstore.Store, master keyring.Master, secrecy Secrecy, p Progress) error {
 	state := bucket.Inspect(ctx, st)
 	if kind := state.Kind(); state.Err() != nil {
 		return state.Err()
@@ -30,6 +30,9 @@ func Init(ctx context.Context, st objectstore.Store, master keyring.Master, p Pr
 	}
 	b := Bucket{Store: st, FindLive: presumeLive}
 	if _, err := b.CheckEmpty(ctx); err != nil {
+		return err
+	}
+	if err := secrecy.Check(st); err != nil {
 		return err
 	}
 	if err := objectstore.Qualify(ctx, st); err != nil {

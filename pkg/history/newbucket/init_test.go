@@ -33,7 +33,7 @@ func TestInitChangesNothingInAUsedPrefix(t *testing.T) {
 		ctx, st := t.Context(), memstore.New(time.Now)
 		_, err := st.Put(ctx, key, []byte(claim), objectstore.Always())
 		testutil.Must(t, err)
-		if err := Init(ctx, st, nil, Quiet{}); !errors.Is(err, want) {
+		if err := Init(ctx, st, nil, Secrecy{IsDirectory: true}, Quiet{}); !errors.Is(err, want) {
 			t.Errorf("beside %s: got %v, want %v", key, err, want)
 		}
 		keys, leftovers := bucket.Inspect(ctx, st).Keys(10)
@@ -84,7 +84,7 @@ func TestFillBesideAnotherWriter(t *testing.T) {
 		{"an old Primary", put(objectlog.ChunkKey(9)), false},
 	} {
 		st := memstore.New(time.Now)
-		err := Init(ctx, afterUpload{st, func() { testutil.Must(t, c.meanwhile(st)) }}, nil, Quiet{})
+		err := Init(ctx, afterUpload{st, func() { testutil.Must(t, c.meanwhile(st)) }}, nil, Secrecy{IsDirectory: true}, Quiet{})
 		if (err == nil) != c.succeeds {
 			t.Errorf("%s: got the error %v, want success to be %v", c.name, err, c.succeeds)
 		}

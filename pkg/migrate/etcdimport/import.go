@@ -16,7 +16,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/history/restore"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -25,6 +24,7 @@ import (
 type Import struct {
 	Bucket   newbucket.Bucket
 	Keys     newbucket.Keys
+	Secrecy  newbucket.Secrecy
 	Progress Progress
 	Now      time.Time // stamps the records
 	Dir      string    // for temporary files
@@ -37,8 +37,6 @@ type Import struct {
 	KeepReserve    bool   // see snapshot.BuildOptions
 	MemberFile     string // source path, if it may be a member's database file
 	SettingsAdvice string // for Result.Settings
-
-	plainSecrets bool // a Secret was seen that kube-apiserver has not encrypted
 
 	apiServers map[string]bool // the addresses that kube-apiservers have announced under a lease
 }
@@ -86,6 +84,11 @@ func (im *Import) Run(ctx context.Context, open Opener) (result Result, err erro
 	if err != nil {
 		return result, err
 	}
+	if there == 0 {
+		if err := im.Secrecy.Check(im.Bucket.Store); err != nil {
+			return result, err
+		}
+	}
 	f, err := open(ctx)
 	if err != nil {
 		return result, err
@@ -127,10 +130,6 @@ func (im *Import) Complete(result *Result, isNew bool) {
 	result.Store = im.Bucket.Store.String()
 	result.Settings = im.SettingsAdvice
 	result.Warnings = append(warnings(&result.Summary), result.Warnings...)
-	if im.plainSecrets && isNew && result.Encrypted == "" {
-		result.Warnings = append(result.Warnings, "the bucket gets Kubernetes Secrets unencrypted, and keeps them so for days even if the nodes "+
-			"have a master key: for an encrypted cluster, import with --encryption-key, into an empty prefix")
-	}
 }
 
 // Options returns the options for converting etcd's snapshot file to records, and for comparing that file with an earlier import.
@@ -165,9 +164,6 @@ func (im *Import) convert(ctx context.Context, f *etcdsnap.File, plan etcdsnap.P
 	im.Progress.Step("converting %d entries", plan.Entries)
 	im.apiServers = map[string]bool{}
 	s, err := f.Convert(ctx, plan, im.Options(), func(r *record.Record) error {
-		if !im.plainSecrets && bytes.Contains(r.Key, []byte("/secrets/")) && len(r.Value) > 0 {
-			im.plainSecrets = kube.Wrote(r.Key, r.Value) && kube.EncodingOf(r.Value) != kube.Encrypted
-		}
 		if _, address, ok := bytes.Cut(r.Key, []byte("/masterleases/")); ok && r.Lease != 0 {
 			im.apiServers[string(address)] = true
 		}

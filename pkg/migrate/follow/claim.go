@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -75,7 +76,7 @@ func checkWriter(doc registry.Cutover, id string) error {
 
 // Admit checks that an etcd may be followed into a bucket, and writes nothing. For an empty bucket,
 // it returns the zero Cutover.
-func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, hasKey bool) (registry.Cutover, error) {
+func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, secrecy newbucket.Secrecy) (registry.Cutover, error) {
 	// List the bucket before reading cluster.json. A follower writes that document before any other object. In the other order, the
 	// objects of a follower that has just begun would look like foreign data.
 	state := bucket.Inspect(ctx, store)
@@ -92,12 +93,14 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 		return doc, refuse("%s is not empty (%s): name a bucket or prefix of its own", store, strings.Join(keys, ", "))
 	case isNew && hasNodes:
 		return doc, refuse("a node has started in %s: name a bucket or prefix of its own", store)
+	case isNew && secrecy.NeedsKey():
+		return doc, refuse("%v", secrecy.Check(store))
 	case isNew:
 		return registry.Cutover{}, checkServer(ctx, etcd)
 	case doc.State == registry.CutoverDone:
 		return doc, ErrDone
 	}
-	if err := CheckKey(doc, hasKey); err != nil {
+	if err := CheckKey(doc, secrecy.HasKey); err != nil {
 		return doc, refuse("%v", err)
 	}
 	etcd.Expect(doc.EtcdID)
@@ -192,8 +195,8 @@ func isNetsy(ctx context.Context, server pb.MaintenanceClient, s *pb.StatusRespo
 }
 
 // Claim is like Admit, and marks an empty bucket as followed, so that no cluster can begin in it.
-func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, hasKey bool) error {
-	doc, err := Admit(ctx, etcd, store, hasKey)
+func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, secrecy newbucket.Secrecy) error {
+	doc, err := Admit(ctx, etcd, store, secrecy)
 	if err != nil || doc.Follows() {
 		return err
 	}
@@ -201,7 +204,7 @@ func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	return registry.SwapCutover(ctx, store, doc, registry.Cutover{
 		State:    registry.CutoverFollowing,
 		EtcdID:   etcd.ClusterID(),
-		Followed: registry.Followed{Since: time.Now().UTC(), Encrypted: hasKey},
+		Followed: registry.Followed{Since: time.Now().UTC(), Encrypted: secrecy.HasKey},
 	})
 }
 

@@ -51,6 +51,9 @@ func (si *SnapshotImporter) Check(ctx context.Context, previous registry.Cutover
 	if err := si.checkKey(ctx); err != nil {
 		return err
 	}
+	if err := si.Secrecy.Check(si.Bucket.Store); err != nil {
+		return err
+	}
 	if err := si.checkPermissions(ctx); err != nil {
 		return err
 	}

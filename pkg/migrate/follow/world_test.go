@@ -31,6 +31,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/compactor"
+	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/history/replay"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -170,7 +171,7 @@ func (p *process) start() *process {
 func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstore.Store) error {
 	bucketFailed := false
 	for {
-		err := Claim(ctx, etcd, store, false)
+		err := Claim(ctx, etcd, store, newbucket.Secrecy{IsDirectory: true})
 		if err == nil {
 			break
 		}

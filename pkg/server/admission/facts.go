@@ -54,7 +54,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, advice.Netsyctl("status", "--data-dir", dir))
 	case refuseEtcdFiles:
 		return fmt.Sprintf("%s holds etcd's data, which a node doesn't read, and an empty cluster would begin in %s. "+
-			"Import a snapshot of etcd first (see netsyctl import etcd --help); or, to begin empty, name another data directory", member, st)
+			"First import a snapshot of etcd into an empty prefix (see netsyctl import etcd --help); or, to begin empty, name another data directory", member, st)
 	case refuseKeyring:
 		return fmt.Sprintf("%s is not encrypted, and %s is the keyring of an encrypted cluster. %s", st, saved, otherBucket)
 	case refuseStrayKeyring:
@@ -87,6 +87,7 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 	if f.node && f.disk != diskOwn && (f.disk != diskEmpty || f.etcdFiles || (keyed && f.encryption != on)) {
 		f.registered, f.seeded = s.Has(registry.NodeKey(p.Node.NodeID)), s.Kind() == bucket.Seeded
 		f.records = s.Kind() == bucket.CutoverTarget || s.HasRecords() // a cutover copies etcd before it hands over
+		f.writes = f.etcdFiles && (s.Kind() == bucket.CutoverTarget || s.HasWrites())
 	}
 	return f, cmp.Or(s.Err(), err)
 }

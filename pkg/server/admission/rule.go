@@ -32,6 +32,7 @@ type facts struct {
 
 	cluster    bool // the bucket has a cluster.json, or a node's registration
 	records    bool // the bucket has data files
+	writes     bool // the data files may hold what a client has written, unlike those of netsyctl init
 	seeded     bool // the data files come from a restore or an import, and no cluster has started from them yet
 	rolledBack bool // the bucket's cluster.json contradicts the version recorded in the data directory
 	registered bool // the bucket has a registration with this node's id, even if that node has left
@@ -65,7 +66,7 @@ func decide(f facts) verdict {
 		return refuseHistory
 	case f.otherOwner:
 		return refuseOwner
-	case f.etcdFiles && f.disk == diskEmpty && !f.records:
+	case f.etcdFiles && f.disk == diskEmpty && !f.writes:
 		return refuseEtcdFiles
 	case f.encryption == on: // opening the keyring tests the key, and writes nothing if it is wrong
 		return admit

@@ -4,16 +4,16 @@ import "testing"
 
 // TestDecide checks the verdict for every combination of facts against the guarantees given to operators.
 func TestDecide(t *testing.T) {
-	for i := range 1 << 14 {
+	for i := range 1 << 15 {
 		is := func(bit int) bool { return i>>bit&1 == 1 }
 		f := facts{
 			node: is(0), hasKey: is(1), diskEncrypted: is(2), cluster: is(3), records: is(4), registered: is(5),
 			otherOwner: is(6), etcdFiles: is(7), seeded: is(4) && is(8), rolledBack: is(9),
-			disk: disk(i >> 10 % 4), encryption: encryption(i >> 12),
+			disk: disk(i >> 10 % 4), encryption: encryption(i >> 12 % 4), writes: is(4) && is(14),
 		}
 		v := decide(f)
 		ours := f.disk != diskEmpty && !f.otherOwner
-		blank := f.disk == diskEmpty && !f.diskEncrypted && !f.otherOwner && (!f.etcdFiles || f.records)
+		blank := f.disk == diskEmpty && !f.diskEncrypted && !f.otherOwner && (!f.etcdFiles || f.writes)
 		unwanted := f.node && f.hasKey && f.cluster && f.encryption < requested
 		for _, promise := range []struct {
 			text           string
@@ -32,7 +32,7 @@ func TestDecide(t *testing.T) {
 			{"another cluster's disk stays out", f.disk == diskOther && f.records, false},
 			{"an old disk doesn't keep a restored cluster from beginning", f.disk == diskUnnamed && f.seeded && !f.registered, false},
 			{"another node's disk stays out", f.otherOwner, false},
-			{"no empty cluster begins on etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.records, false},
+			{"no empty cluster begins on etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.writes, false},
 			{"another cluster's keyring stays out", f.diskEncrypted && f.disk != diskOwn && f.encryption != on && (f.cluster || f.records), false},
 			{"no node brings a keyring home", f.diskEncrypted && f.cluster && f.encryption == off && !f.rolledBack, false},
 			{"no plain node makes one elsewhere", f.disk == diskUnnamed && f.hasKey && !f.diskEncrypted && !f.cluster && f.encryption != on, false},

@@ -20,8 +20,9 @@ import (
 
 const instanceID = "i-0123456789abcdef0"
 
-// mockAWS serves EC2's instance metadata (version 2) and Auto Scaling's lifecycle actions.
+// mockAWS serves EC2's instance metadata (version 2), Auto Scaling's lifecycle actions, and the master key as a parameter of SSM.
 type mockAWS struct {
+	masterKey   string
 	terminating atomic.Bool
 	polls       atomic.Int64 // requests for the lifecycle state
 	join, leave hook
@@ -37,8 +38,8 @@ type hook struct {
 // mockAddr is on the machine's own loopback interface.
 const mockAddr = "127.0.0.1:1338"
 
-func startMockAWS(t *testing.T, m *machine) *mockAWS {
-	a := &mockAWS{join: hook{name: "netsy-join"}, leave: hook{name: "netsy-leave"}}
+func startMockAWS(t *testing.T, m *machine, masterKey string) *mockAWS {
+	a := &mockAWS{masterKey: masterKey, join: hook{name: "netsy-join"}, leave: hook{name: "netsy-leave"}}
 	server := &httptest.Server{Listener: m.listen(t, mockAddr), Config: &http.Server{Handler: a}}
 	server.Start()
 	t.Cleanup(server.Close)
@@ -48,6 +49,8 @@ func startMockAWS(t *testing.T, m *machine) *mockAWS {
 func (a *mockAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const ttl, token, get = "X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "session-token", "GET /latest/meta-data/"
 	switch request := r.Method + " " + r.URL.Path; {
+	case r.Header.Get("X-Amz-Target") == "AmazonSSM.GetParameter":
+		fmt.Fprintf(w, `{"Parameter": {"Value": %q}}`, a.masterKey)
 	case r.PostFormValue("LifecycleHookName") == a.join.name:
 		a.join.ServeHTTP(w, r)
 	case r.PostFormValue("LifecycleHookName") == a.leave.name:

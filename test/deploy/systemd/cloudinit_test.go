@@ -67,10 +67,11 @@ func bootOnAWS(t *testing.T, prepare string) (*machine, *mockAWS) {
 		mv aws-auto-scaling-group.yaml /var/lib/cloud/seed/nocloud/user-data
 		rm /etc/cloud/cloud-init.disabled`)
 	run(t, ".", "cp", tools.Path(t, "netsyctl"), filepath.Join(m.root, "root"))
-	m.sh(t, "set -a\n"+credentials+"/root/netsyctl init --bucket 's3://my-netsy-bucket/prod?endpoint=http://127.0.0.1:7070&region="+region+"'")
+	masterKey := m.sh(t, "/root/netsyctl encryption generate /root/master.key > /dev/null 2>&1; cat /root/master.key")
+	m.sh(t, "set -a\n"+credentials+"/root/netsyctl init --encryption-key /root/master.key --bucket 's3://my-netsy-bucket/prod?endpoint=http://127.0.0.1:7070&region="+region+"'")
 	m.sh(t, prepare)
 	var aws *mockAWS
-	m.onBoot = func() { aws = startMockAWS(t, m) }
+	m.onBoot = func() { aws = startMockAWS(t, m, masterKey) }
 	m.reboot(t)
 	return m, aws
 }

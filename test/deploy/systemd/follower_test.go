@@ -30,7 +30,7 @@ func TestFollowerComesBack(t *testing.T) {
 	m.sh(t, "apt-get install -y ./"+filepath.Base(deb))
 	m.put(t, "/etc/netsy/netsy.env",
 		"NETSY_BUCKET=s3://netsy/etcd\nAWS_ENDPOINT_URL=http://127.0.0.1:7070\nAWS_REGION="+region+"\n"+credentials)
-	m.put(t, "/etc/netsy/follower.env", "NETSY_FOLLOW_ETCD=http://127.0.0.1:2379\n")
+	m.put(t, "/etc/netsy/follower.env", "NETSY_FOLLOW_ETCD=http://127.0.0.1:2379\nNETSY_ALLOW_UNENCRYPTED=true\n")
 
 	copies := func(key string) {
 		m.sh(t, "ETCDCTL_API=3 etcdctl --command-timeout 1m put "+key+" copied")

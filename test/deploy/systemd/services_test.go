@@ -71,10 +71,10 @@ func start(t *testing.T, m *machine) {
 	m.sh(t, validation(t, m))
 	m.sh(t, "systemctl enable --now --no-block netsy-elector netsy-node netsy-compactor.timer")
 	until(t, "the node prints the command that creates the cluster", func(ctx context.Context) error {
-		_, err := m.try(ctx, "systemctl status netsy-node | grep 'netsyctl init --config /etc/netsy/cluster.jsonc'")
+		_, err := m.try(ctx, "systemctl status netsy-node | grep 'netsyctl init --encryption-key master.key --config /etc/netsy/cluster.jsonc'")
 		return err
 	})
-	m.sh(t, "set -a; . /etc/netsy/node.env; netsyctl init --config /etc/netsy/cluster.jsonc")
+	m.sh(t, "set -a; . /etc/netsy/node.env; netsyctl init --allow-unencrypted --config /etc/netsy/cluster.jsonc")
 	ready(t, m, electorHealth)
 	ready(t, m, nodeHealth)
 	m.sh(t, etcdctl+"put first 1")

@@ -122,12 +122,27 @@ func TestImportOfAKilledEtcd(t *testing.T) {
 	paste(t, command, 1, "behind its WAL")
 	m.startEtcd().has("last").Stop()
 	paste(t, command, 0, "imported")
+	testutil.Contains(t, "the command for a stopped member's own file", command, "--keep-revisions")
 
 	m.start().ends(78, "has data already")
 	paste(t, m.advice(), 0, "imported")
 	_, fresh, _ := strings.Cut(m.advice(), "--bucket ")
 	m.wipe()
 	m.inBucket(fresh).start().has("last")
+}
+
+// After netsyctl init, nobody may be told that the bucket has data.
+func TestImportAfterInit(t *testing.T) {
+	t.Parallel()
+	bucket := filepath.Join(proc.Dir(t), "prod")
+	paste(t, "netsyctl init --bucket "+bucket, 0, "created")
+	m := newMember(t, "a", bucket)
+	m.startEtcd().put("k").Stop()
+	m.start().ends(78, "holds an empty cluster")
+	paste(t, m.advice(), 0, "imported")
+	_, fresh, _ := strings.Cut(m.advice(), "--bucket ")
+	m.wipe()
+	m.inBucket(fresh).start().has("k")
 }
 
 // The files are those of the etcd that still serves, so nobody may be told to move them.

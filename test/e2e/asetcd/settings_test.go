@@ -64,7 +64,7 @@ func TestRaisedLimits(t *testing.T) {
 // alone. Only the addresses and the directory are the test's.
 func chartMembers(t *testing.T, release string, extra ...string) (members []*member) {
 	bucket := cluster.Directory(t)
-	must(t, newbucket.Init(t.Context(), bucket.Open(), nil, newbucket.Quiet{}))
+	must(t, newbucket.Init(t.Context(), bucket.Open(), nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
 	var initial []string
 	for i := range 3 {
 		members = append(members, newMember(t, fmt.Sprintf("%s-etcd-%d", release, i), bucket.URL()))

@@ -115,8 +115,7 @@ func (m *Member) Start(args ...string) *Member {
 func (m *Member) initCluster() {
 	c := m.c
 	c.t.Helper()
-	isOlderVersion := m.Binary != tools.Path(c.t, m.Program)
-	if c.opts.withoutInit || c.Bucket.isDirectory() || isOlderVersion {
+	if c.opts.withoutInit || c.Bucket.isDirectory() || m.isOlderVersion() {
 		return
 	}
 	if state := bucket.Inspect(c.t.Context(), c.Bucket.Open()); state.Kind() != bucket.Empty {
@@ -125,8 +124,10 @@ func (m *Member) initCluster() {
 	}
 	master, err := keyring.ParseMaster(c.Key)
 	must(c.t, err)
-	must(c.t, newbucket.Init(c.t.Context(), c.Bucket.Open(), master, newbucket.Quiet{}))
+	must(c.t, newbucket.Init(c.t.Context(), c.Bucket.Open(), master, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{}))
 }
+
+func (m *Member) isOlderVersion() bool { return m.Binary != tools.Path(m.c.t, m.Program) }
 
 // Run starts the member, waits for it to exit, and returns its status. Its output is in m.Out.
 func (m *Member) Run(args ...string) int {
@@ -164,6 +165,9 @@ func (m *Member) launch(extra []string) *proc.Proc {
 	})
 	if m.PlainAddr != "" {
 		env["NETSY_LISTEN_CLIENT_URLS"] = "http://" + m.PlainAddr
+	}
+	if m.isOlderVersion() {
+		env["NETSY_ALLOW_UNENCRYPTED"] = "" // it would take that for a misspelt NETSY_ENCRYPTION_KEY
 	}
 	command := slices.Concat(m.Wrapper, []string{m.Binary})
 	if m.c.opts.withCA {

@@ -33,9 +33,11 @@ const (
 )
 
 // Env returns the variables with which a process uses the servers, and asks no metadata service for credentials.
+// Tests choose whether they encrypt, so no process insists on a master key.
 func Env() map[string]string {
 	return map[string]string{
 		"AWS_ACCESS_KEY_ID": AccessKey, "AWS_SECRET_ACCESS_KEY": SecretKey, "AWS_EC2_METADATA_DISABLED": "true",
+		"NETSY_ALLOW_UNENCRYPTED": "true",
 	}
 }
 

@@ -7,7 +7,7 @@ func Import(etcd *command.Spec) *command.Spec {
 	return &command.Spec{
 		Name:        "import",
 		Usage:       "create a cluster from etcd data, or load exported keys",
-		Description: `  netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy`,
+		Description: `  netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy --encryption-key master.key`,
 		Subcommands: []*command.Spec{etcd, importKeysCommand()},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/target"
+	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -45,6 +46,11 @@ func (c *Call) OpenBucketOr(missing target.IfMissing) (*Bucket, error) {
 		Store:     st,
 		Registry:  registry.New(st, clusterID),
 	}, nil
+}
+
+// Secrecy returns the facts by which b may get its first history. The command must have the flag Unencrypted.
+func (c *Call) Secrecy(b *Bucket) newbucket.Secrecy {
+	return newbucket.SecrecyOf(b.Settings.Storage, b.MasterKey, c.Bool("allow-unencrypted"))
 }
 
 // ToFill returns the policy for a missing destination directory: create it, except in a dry run.

@@ -15,6 +15,7 @@ type Shared uint
 
 const (
 	Cluster      Shared = 1 << iota // the flags that select a cluster, and its master key
+	Unencrypted                     // --allow-unencrypted, for Call.Secrecy
 	Nodes                           // the certificate with which nodes are contacted
 	SecondBucket                    // --backup-bucket
 	TempDir                         // --temp-dir, with room for a copy of the data
@@ -39,6 +40,8 @@ func (s Shared) flags() (all []cli.Flag) {
 		withVariable("context", "NETSY_CONTEXT",
 			"instead of --bucket: a cluster from contexts.json (see netsyctl context)"),
 		MasterKeyFlag())
+	add(Unencrypted, &cli.BoolFlag{Name: "allow-unencrypted", EnvVars: []string{"NETSY_ALLOW_UNENCRYPTED"},
+		Usage: "without a master key: store plain text in a remote bucket"})
 	add(SecondBucket, withVariable("backup-bucket", "NETSY_BACKUP_BUCKET", "the second bucket to inspect; "+
 		"needed if the process that maintains the copy can't write to the cluster's bucket"))
 	add(Nodes,

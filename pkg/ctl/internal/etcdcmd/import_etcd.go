@@ -28,8 +28,8 @@ func Import() *command.Spec {
 	return &command.Spec{
 		Name:  "etcd",
 		Usage: "create a cluster from the data of etcd or a compatible server",
-		Description: `The bucket must be empty. Repeating the command is safe. See docs/migration.md for the full procedure
-and what is preserved.
+		Description: `The bucket must be empty, and a remote one needs a master key, or --allow-unencrypted. Repeating the
+command is safe. See docs/migration.md for the full procedure and what is preserved.
 
 With --cutover, the clients of etcd 3.5 to 3.7 keep running, and their writes only pause. The command
 shows a plan and asks. It then fences etcd, copies it with its revisions, leases and users, compares the
@@ -39,16 +39,17 @@ They load the data and rehearse their start while etcd still serves.
 Even with --dry-run, a cutover first compares the hashes of etcd's members, one at a time. Each member
 pauses its clients' requests while it hashes, which can take seconds.
 
-Without --cutover, first stop all clients that write. The command then imports a snapshot with its
-history, or the current state of a running server such as etcd or kine.
-The new cluster's revisions then jump far above the old server's, so that a client that has seen later
-ones lists again. --keep-revisions keeps the revisions and the history instead.
+Without --cutover, first stop all clients that write. The command then imports the current state of a
+snapshot, or of a running server such as etcd or kine. The new cluster's revisions jump far above the
+old server's, so that a client that has seen later ones lists again. --keep-revisions keeps the
+revisions instead, and a snapshot's history.
 
+  export NETSY_ENCRYPTION_KEY=master.key    # from netsyctl encryption generate
   netsyctl import etcd --from http://old:2379 --cutover --wait-for-nodes 3 --bucket s3://prod/netsy
   netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
   netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
   netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.TempDir | command.Yes | command.Output,
+		Shared: command.Cluster | command.Unencrypted | command.TempDir | command.Yes | command.Output,
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
 		}, command.EtcdFlags("instead of a snapshot: the `URLS` of a running server, with commas"), cutoverFlags(), []cli.Flag{
@@ -104,6 +105,7 @@ func runImportEtcd(c *command.Call) (command.Result, error) {
 func newEtcdImport(c *command.Call, b *command.Bucket, jump backupcmd.JumpChoice) (im *etcdimport.Import, err error) {
 	im = &etcdimport.Import{
 		Bucket:   newbucket.Bucket{Store: b.Store, FindLive: target.FindLive},
+		Secrecy:  c.Secrecy(b),
 		Progress: c.Progress,
 		Now:      time.Now(),
 		Dir:      c.TempDir(),

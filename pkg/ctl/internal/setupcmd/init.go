@@ -18,13 +18,15 @@ func Init() *command.Spec {
 		Usage: "create a new, empty cluster in a bucket",
 		Description: `Run it once for each cluster, before or after you start the nodes. Until then they wait, so a machine
 with a mistyped prefix never serves an empty store. Keep it out of whatever runs again, such as a unit
-or user data. It changes nothing, and fails, unless the prefix is empty.
+or user data. It changes nothing, and fails, unless the prefix is empty. If a cluster is there, it
+exits with 4.
 
-To begin with existing data, use restore or import instead.
+A remote bucket needs a master key, or --allow-unencrypted. To begin with existing data, use restore or
+import instead.
 
-  netsyctl init --bucket s3://my-bucket/prod
+  netsyctl encryption generate master.key
   netsyctl init --bucket s3://my-bucket/prod --encryption-key master.key`,
-		Shared: command.Cluster | command.Output,
+		Shared: command.Cluster | command.Unencrypted | command.Output,
 		Run:    runInit,
 	}
 }
@@ -47,7 +49,7 @@ func runInit(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := newbucket.Init(c.Context, b.Store, master, c.Progress); err != nil {
+	if err := newbucket.Init(c.Context, b.Store, master, c.Secrecy(b), c.Progress); err != nil {
 		return nil, err
 	}
 	return &initResult{Store: b.Store.String(), Encrypted: master != nil}, nil

@@ -24,7 +24,7 @@ func TestInit(t *testing.T) {
 			t.Fatalf("%v: got %+v and the error %v", args, result, err)
 		}
 		_, err := ctltest.Run(t, "init", "--config", config, "--encryption-key", key)
-		ctltest.WantExit(t, "a second init", err, 1, "already holds a cluster")
+		ctltest.WantExit(t, "a second init", err, 4, "already holds a cluster")
 		if got := ctltest.ObjectKeys(t, st); !slices.Equal(got, want) {
 			t.Errorf("%v: the bucket has %v, want %v", args, got, want)
 		}

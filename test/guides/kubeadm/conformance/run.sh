@@ -12,7 +12,7 @@ start_node() {
 
 start_on_netsy() {
   start_s3
-  netsyctl init --bucket $bucket > /dev/null
+  netsyctl init --allow-unencrypted --bucket $bucket > /dev/null
   netsyctl cert ca --cluster-id netsy > /dev/null
   netsyctl cert node --dns '*.example.com' server > /dev/null
   netsyctl cert client kube-apiserver > /dev/null
