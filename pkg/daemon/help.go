@@ -14,7 +14,7 @@ import (
 var helpGroups = []struct{ title, patterns string }{
 	{"COMMON FLAGS", "bucket data-dir listen-client-urls node-id check"},
 	{"SPLIT ROLES", "with-*"},
-	{"CLUSTER AND STORAGE", "config credentials-dir encryption-key backup-bucket accept-*"},
+	{"CLUSTER AND STORAGE", "config credentials-dir encryption-key allow-unencrypted backup-bucket accept-*"},
 	{"MONITORING", "bind-health status-page listen-metrics-urls log-* warning-* enable-pprof"},
 	{"CLIENT LISTENERS", "*-urls enable-grpc-gateway cors host-whitelist"},
 	{"TLS ON CLIENT LISTENERS", "*-file auto-tls client-cert-* cipher-suites tls-*-version"},
