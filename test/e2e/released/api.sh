@@ -4,12 +4,11 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 module=github.com/netsy-io/netsy
-released=b1cd761ce0755ad7e84271a8c8132f91d168c654 # 0.10.0
+released=fe7f696882556fc52d35a00fa72cacc99426d125 # 0.11.0
 # These packages and their subpackages are stable. For the others, only the names in testdata/importer are.
 promised='config|datafile|devcluster|embed|etcdsnap|identity|netsypb|objectstore|record'
-# Accepted incompatibilities: a generated gRPC client gains methods with its service. And apidiff doesn't see that
-# pkg/etcdapi still names the profile's type, by an alias, which the importer checks.
-accepted='/internal/|peerpb\.\w+Client\.\w+: added$|devcluster\.Options\.Profile: changed .*/pkg/node/etcdapi\.Profile$'
+# Accepted incompatibilities: a generated gRPC client gains methods with its service.
+accepted='/internal/|peerpb\.\w+Client\.\w+: added$'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

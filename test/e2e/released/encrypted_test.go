@@ -13,7 +13,7 @@ import (
 // and then with a rotated data key. The cluster has a recovery key, a pin and a second bucket. The keys are used only
 // by this test.
 func TestEncryptedCluster(t *testing.T) {
-	for _, release := range []string{third, fourth, fifth, sixth, seventh} {
+	for _, release := range []string{third, fourth, fifth, sixth, seventh, eleventh} {
 		t.Run(release, func(t *testing.T) { openEncrypted(t, release) })
 	}
 }

@@ -19,7 +19,7 @@ import (
 // TestFollowedEtcd opens the encrypted bucket of a released follower, which has a lease and a gap.
 // The archive also has the data directory of its etcd.
 func TestFollowedEtcd(t *testing.T) {
-	for _, release := range []string{eighth, ninth, tenth} {
+	for _, release := range []string{eighth, ninth, tenth, eleventh} {
 		followed := func(t *testing.T) *stored {
 			t.Parallel()
 			c := unpack(t, release+"-followed")

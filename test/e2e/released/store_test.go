@@ -34,16 +34,17 @@ const (
 
 // The released commits. Each has left an archive in testdata.
 const (
-	first   = "b69de55"
-	second  = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
-	third   = "d3e319c4" // adds a second archive, of an encrypted cluster
-	fourth  = "7a3d4743"
-	fifth   = "bd6335c7"
-	sixth   = "25c01328" // adds compressed values
-	seventh = "73ba625b"
-	eighth  = "7193a107" // only a followed etcd, because it stores clusters as the seventh does
-	ninth   = "a7efa5c0" // likewise, with more in its follower's report
-	tenth   = "b1cd761c" // the last release whose users have a signing secret
+	first    = "b69de55"
+	second   = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
+	third    = "d3e319c4" // adds a second archive, of an encrypted cluster
+	fourth   = "7a3d4743"
+	fifth    = "bd6335c7"
+	sixth    = "25c01328" // adds compressed values
+	seventh  = "73ba625b"
+	eighth   = "7193a107" // only a followed etcd, because it stores clusters as the seventh does
+	ninth    = "a7efa5c0" // likewise, with more in its follower's report
+	tenth    = "b1cd761c" // the last release whose users have a signing secret
+	eleventh = "fe7f6968" // adds the journal, and hashed tokens
 )
 
 // open starts the current version on the stored cluster, with the release's settings.
@@ -88,7 +89,7 @@ func TestStoredCluster(t *testing.T) {
 		{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false},
 		{fourth, true}, {fourth, false}, {fifth, true}, {fifth, false}, {sixth, true}, {sixth, false},
 		{seventh, true}, {seventh, false},
-		{tenth, true}, {tenth, false},
+		{tenth, true}, {tenth, false}, {eleventh, true}, {eleventh, false},
 	} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
@@ -107,7 +108,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, third, fourth, fifth, sixth, seventh, tenth} {
+	for _, release := range []string{first, second, third, fourth, fifth, sixth, seventh, tenth, eleventh} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

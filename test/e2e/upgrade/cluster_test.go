@@ -52,12 +52,16 @@ func (c *mixed) must(err error) {
 	}
 }
 
-// as sets the version for a member's next start. A node that goes back to a release loses its database, as in the
-// guide.
+// as sets the version for a member's next start. A node that goes back to a release without a journal loses its
+// database, as in the guide.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
-	if m.Program == "netsy-node" && c.versions[m] == now && v != now {
+	if m.Program == "netsy-node" && c.versions[m] == now && v != now && v != latest {
 		m.Wipe()
+	}
+	m.Env["NETSY_INITIAL_CLUSTER_STATE"] = ""
+	if v == latest { // the harness runs init only for this version, and earlier ones need none
+		m.Env["NETSY_INITIAL_CLUSTER_STATE"] = "new"
 	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)
 	c.mu.Lock()

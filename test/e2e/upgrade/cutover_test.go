@@ -27,7 +27,7 @@ func TestUnfinishedCutover(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, m := range []*harness.Member{node, elector} {
-				if old == latest || old == ninth || old == eighth {
+				if old == latest || old == tenth || old == ninth || old == eighth {
 					m.Start().AwaitOutput(logevent.CutoverAwaited)
 					m.Kill()
 				} else if m.Run() == 0 || !strings.Contains(m.Out.String(), registry.ClusterKey) {

@@ -38,7 +38,7 @@ func files(t *testing.T, old version) {
 			reader := step.reader
 			if from == "bucket" {
 				node.Wipe()
-			} else if reader == old {
+			} else if reader == old && old != latest {
 				c.refusesDirectory(old, node)
 				reader = now // the refusal must have done no harm
 			}

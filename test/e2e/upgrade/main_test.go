@@ -28,7 +28,8 @@ const (
 	seventh version = "73ba625" // the last release without cutovers and hazards
 	eighth  version = "7193a10" // the last release whose nodes don't stand by
 	ninth   version = "a7efa5c" // the last release whose standby disks lack last_loaded
-	latest  version = "b1cd761" // the latest release
+	tenth   version = "b1cd761" // the last release without a journal, and with signed tokens
+	latest  version = "fe7f696" // the latest release
 	now     version = "this version"
 )
 
@@ -54,7 +55,7 @@ func TestMain(m *testing.M) {
 
 var (
 	// compatible are the releases whose nodes can run beside this version's.
-	compatible = []version{latest, ninth, eighth, seventh, sixth}
+	compatible = []version{latest, tenth, ninth, eighth, seventh, sixth}
 	tooOld     = []version{fifth, fourth, third, second, first}
 	releases   = slices.Concat(compatible, tooOld)
 )

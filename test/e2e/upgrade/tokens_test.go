@@ -20,9 +20,8 @@ import (
 // tokens meanwhile. Afterwards no signed token may work, because any backup yields such a token.
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	const lastWithSecret version = "b1cd761"
 	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
-	c.startAll(lastWithSecret)
+	c.startAll(tenth)
 	ctx := t.Context()
 	do := func(_ any, err error) { t.Helper(); c.must(err) }
 	a := pb.NewAuthClient(c.Nodes()[0].ClientAs(c.AdminCerts).Conn)
