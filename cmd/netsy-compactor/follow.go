@@ -4,42 +4,36 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/migrate/follow"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 	"github.com/netsy-io/netsy/pkg/server"
 )
 
-const followVariable = "NETSY_FOLLOW_ETCD"
-
 func followFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "follow-etcd", EnvVars: []string{followVariable},
+		&cli.StringFlag{Name: "follow-etcd", EnvVars: []string{"NETSY_FOLLOW_ETCD"},
 			Usage: "the URLs of etcd's members, with commas: copy each of its revisions into the bucket"},
 		&cli.DurationFlag{Name: "follow-interval", EnvVars: []string{"NETSY_FOLLOW_INTERVAL"}, Value: follow.DefaultInterval,
 			Usage: "time between two uploads, from 100ms to 1m"},
-		&cli.StringFlag{Name: "cacert", EnvVars: []string{"ETCDCTL_CACERT"}, Usage: "etcd's CA (default: the system's)"},
-		&cli.StringFlag{Name: "cert", EnvVars: []string{"ETCDCTL_CERT"}, Usage: "a client certificate for etcd"},
-		&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "the key of --cert"},
-		&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"},
-			Usage: "for etcd's Auth, a user with the role root: NAME:PASSWORD, or NAME with " + remote.PasswordVariable},
+		credentialFlag("cacert", "etcd's CA (default: the system's)"),
+		credentialFlag("cert", "a client certificate for etcd"),
+		credentialFlag("key", "the key of --cert"),
+		credentialFlag("user", "for etcd's Auth, a user with the role root: NAME:PASSWORD, or NAME with "+remote.PasswordVariable),
 	}
 }
 
-// dropEmptyFollowVariable makes it count as unset, like every other. The CLI library can't tell it from an empty flag.
-func dropEmptyFollowVariable() {
-	if os.Getenv(followVariable) == "" {
-		_ = os.Unsetenv(followVariable) // it fails only for an invalid name
-	}
+// credentialFlag returns one of etcdctl's flags. A shell may have its variable for another server.
+func credentialFlag(name, usage string) cli.Flag {
+	return &cli.StringFlag{Name: name, EnvVars: []string{"ETCDCTL_" + strings.ToUpper(name)}, Usage: flags.IfEmpty(usage, "the variable is ignored")}
 }
 
-// follows is true for an empty flag too, which would otherwise start a compactor that backs up nothing.
 func follows(c *cli.Context) bool { return c.IsSet("follow-etcd") }
 
 // following reads followFlags.
@@ -52,8 +46,6 @@ func following(c *cli.Context, p *config.Process) (server.Following, error) {
 	f.Etcd.SetEndpoints(c.String("follow-etcd"))
 	var err error
 	switch {
-	case strings.TrimSpace(c.String("follow-etcd")) == "":
-		err = errors.New("it is empty: name etcd's members, or leave out the flag")
 	case c.Bool("once"), c.Bool("dry-run"):
 		err = errors.New("it keeps running, so it has no --once or --dry-run: --check tests the settings")
 	case c.Bool("backup-only"), p.Cluster.Backup.Bucket != "":

@@ -54,7 +54,6 @@ or Ctrl-C, 1 after a permanent failure. In any case 78 if a setting or the
 cluster file is wrong.`
 
 func main() {
-	dropEmptyFollowVariable()
 	os.Exit(daemon.Main(daemon.Program{
 		Settings:    config.CompactorProgram,
 		Usage:       "turn the object log into snapshots and free superseded objects",

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -53,37 +52,14 @@ func (r *resolver) checkBackup() {
 	p.Cluster.Backup.Bucket = p.BackupBucket
 }
 
-// checkDirectories refuses a bucket that may have lost its scheme, and warns of a local second bucket for a remote one.
-func (r *resolver) checkDirectories() {
+// checkLocalBackup warns of a local second bucket for a remote one.
+func (r *resolver) checkLocalBackup() {
 	p := r.process
-	if p.Cluster == nil {
+	if p.Cluster == nil || p.Cluster.Storage.Provider == ProviderFile {
 		return
 	}
-	if err := CheckScheme(p.Bucket); err != nil {
-		r.add("bucket", "%v", err)
-	}
-	second, err := ParseBucket(p.Cluster.Backup.Bucket)
-	if err != nil {
-		return
-	}
-	if err := CheckScheme(p.Cluster.Backup.Bucket); err != nil {
-		r.add("backup-bucket", "%v", err)
-	} else if second.Provider == ProviderFile && p.Cluster.Storage.Provider != ProviderFile {
+	if second, err := ParseBucket(p.Cluster.Backup.Bucket); err == nil && second.Provider == ProviderFile {
 		r.warn(settingOf("backup-bucket").label(), "the second bucket is the local directory %s, which is lost with this machine: %s",
 			second.BucketName, schemes)
 	}
 }
-
-const schemes = "a bucket in object storage begins with s3://, gs:// or azblob://"
-
-// CheckScheme refuses a name such as my-bucket/prod, unless it is a directory already. An operator who has forgotten the
-// scheme would otherwise get a new, empty cluster on one machine's disk.
-func CheckScheme(bucketURL string) error {
-	if s, err := ParseBucket(bucketURL); err == nil && bareName.MatchString(bucketURL) && s.Open().MissingDir() {
-		return fmt.Errorf("%s has no scheme: %s, and a new directory with ./ or /", bucketURL, schemes)
-	}
-	return nil
-}
-
-// bareName matches a relative path that doesn't begin with a dot or a tilde.
-var bareName = regexp.MustCompile(`^[A-Za-z0-9][^:]*$`)

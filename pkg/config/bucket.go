@@ -24,6 +24,8 @@ const DefaultClusterID = "netsy"
 
 const bucketForms = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory"
 
+const schemes = "a bucket in object storage begins with s3://, gs:// or azblob://"
+
 // bucketOptions lists the "storage" fields that can be set in the query of a bucket URL.
 var bucketOptions = []string{"endpoint", "region", "path_style", "profile", "class", "encryption", "kms_key_id"}
 
@@ -33,8 +35,11 @@ var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 // mangledURL matches a variable that was not expanded, and a URL that has something before its scheme.
 var mangledURL = regexp.MustCompile(`^[$“”„‘’]|://`)
 
+// plainlyPath matches a path that can't be a bucket's URL without its scheme.
+var plainlyPath = regexp.MustCompile(`^(/|~/|\.\.?/)`)
+
 // ParseBucket converts a bucket URL to storage settings. It accepts s3://bucket/prefix, gs://bucket/prefix,
-// azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
+// azblob://container/prefix, file:///directory, or a path (see BucketIn). The query may set endpoint, region,
 // path_style, profile, class, encryption and kms_key_id, as in the cluster file.
 //
 // The S3 endpoint defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or endpoint_url in the AWS profile. For a
@@ -124,10 +129,11 @@ func (c *Cluster) setBucket(text string) error {
 	}
 	m := schemeForm.FindStringSubmatch(text)
 	if m == nil {
-		if _, err := os.Stat(text); err != nil && mangledURL.MatchString(text) {
-			return fmt.Errorf("is neither a URL nor an existing directory (got %q): check its quotes and variables", text)
+		path, err := BucketIn(".", text)
+		if err != nil {
+			return err
 		}
-		return c.Storage.setDirectory(text)
+		return c.Storage.setDirectory(path)
 	}
 	scheme, rest := strings.ToLower(m[1]), strings.TrimPrefix(text[len(m[1]):], "://")
 	provider := bucketSchemes[scheme]
@@ -155,6 +161,29 @@ func (c *Cluster) setBucket(text string) error {
 	}
 	c.Storage.Provider, c.Storage.BucketName, c.Storage.KeyPrefix = provider, name, strings.TrimSuffix(prefix, "/")
 	return c.setBucketOptions(query)
+}
+
+// BucketIn resolves a bucket that is a relative path against dir, and returns any other unchanged. It refuses a bare
+// name such as my-bucket/prod, unless that exists: an operator who has forgotten the scheme would otherwise get a
+// cluster, or its backup, on one machine's disk.
+func BucketIn(dir, bucket string) (path string, err error) {
+	if schemeForm.MatchString(bucket) {
+		return bucket, nil
+	}
+	path = bucket
+	if !filepath.IsAbs(bucket) && !strings.HasPrefix(bucket, "~/") {
+		if path, err = filepath.Abs(filepath.Join(dir, bucket)); err != nil {
+			return "", err
+		}
+	}
+	switch _, err := os.Stat(path); {
+	case err == nil:
+	case mangledURL.MatchString(bucket):
+		return "", fmt.Errorf("is neither a URL nor an existing directory (got %q): check its quotes and variables", bucket)
+	case !plainlyPath.MatchString(bucket):
+		return "", fmt.Errorf("has no scheme (got %q): %s, and a new directory with ./ or /", bucket, schemes)
+	}
+	return path, nil
 }
 
 func (s *Storage) setDirectory(path string) error {

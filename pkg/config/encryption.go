@@ -74,17 +74,10 @@ func (r *resolver) checkEncryption() {
 // aboutEncryption matches plausible misnamings of the master key's variable.
 var aboutEncryption = regexp.MustCompile(`CRYP|CIPHER_?KEY|KMS($|_PLUGIN|_SOCK|_ENDPOINT|_KEY$)|MASTER_?KEY|KEY_?RING|^NETSY_KEY(_?FILE)?$`)
 
-// MisspeltEncryption reports unknown variables that appear intended to enable encryption. Ignoring one would leave the
-// data unencrypted. FromFlags includes this check; Resolve doesn't, because it never reads the environment.
-func MisspeltEncryption(environ []string) (problems Problems) {
-	for _, entry := range environ {
-		name, value, _ := strings.Cut(entry, "=")
-		upper := strings.ToUpper(name)
-		distance := smetrics.WagnerFischer(upper, encryptionVariable, 1, 1, 1)
-		ours := strings.HasPrefix(upper, "NETSY_") && aboutEncryption.MatchString(upper) && !ofService(name, value)
-		if name != encryptionVariable && value != "" && (ours || distance <= typoDistance || upper == "ETCD_ENCRYPTION_KEY") {
-			problems = append(problems, Problem{Path: name, Message: "is not a setting - did you mean " + encryptionVariable + "?"})
-		}
-	}
-	return problems
+// meansMasterKey reports whether a variable appears intended to enable encryption. A program that ignored it would leave
+// the data unencrypted.
+func meansMasterKey(name string) bool {
+	upper := strings.ToUpper(name)
+	ours := strings.HasPrefix(upper, "NETSY_") && aboutEncryption.MatchString(upper)
+	return ours || upper == "ETCD_ENCRYPTION_KEY" || smetrics.WagnerFischer(upper, encryptionVariable, 1, 1, 1) <= typoDistance
 }

@@ -63,6 +63,33 @@ func TestVariables(t *testing.T) {
 	}
 }
 
+// Each program refuses the empty variables that it reads, unless a flag overrides them, and ignores the others.
+func TestEmptyVariables(t *testing.T) {
+	mustRefuse := regexp.MustCompile(`BUCKET|CONTEXT|CONFIG|KEY|FILE|DIR|CERT|_CA$|CIPHER|MIN_VERSION|WHITELIST`)
+	for name, readers := range variableReaders() {
+		for _, program := range []Program{NodeProgram, ElectorProgram, CompactorProgram, CtlProgram} {
+			for _, value := range []string{"", `""`, ", ,"} {
+				environ := []string{name + "=" + value}
+				refused, _ := CheckVariables(program, environ, func(string) bool { return false })
+				if want := readers&program != 0 && mustRefuse.MatchString(name); (len(refused) > 0) != want {
+					t.Errorf("%s, %s: got %v, want a refusal: %t", program, environ, refused, want)
+				}
+				if refused, _ := CheckVariables(program, environ, func(flag string) bool { return flag == flagOf(name) }); len(refused) > 0 {
+					t.Errorf("%s, %s with its flag: got %v, want no refusal", program, environ, refused)
+				}
+			}
+		}
+	}
+}
+
+func TestCtlAcceptsEveryKnownVariable(t *testing.T) {
+	for name := range variableReaders() {
+		if refused, warnings := CheckVariables(CtlProgram, []string{name + "=x"}, func(string) bool { return false }); len(refused)+len(warnings) > 0 {
+			t.Errorf("%s: refused %v, warned of %v", name, refused, warnings)
+		}
+	}
+}
+
 func TestNoSettingIsTakenForATypo(t *testing.T) {
 	var environ []string
 	for i := range settings {

@@ -35,7 +35,7 @@ func Flags(program Program) []cli.Flag {
 			flags = append(flags, &cli.BoolFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, Value: s.def == "true"})
 			continue
 		}
-		// Resolve applies the defaults, so that they also cover empty variables.
+		// Resolve applies the defaults, because it must know which settings were given.
 		text := s.def
 		if text == "" && s.required&program == 0 {
 			text = s.defText
@@ -47,7 +47,7 @@ func Flags(program Program) []cli.Flag {
 		&cli.BoolFlag{Name: "check", Usage: "like --validate, but also test the bucket, this process's ports and the connections to the other processes"})
 }
 
-// FromFlags calls Resolve for a command that uses Flags. It also checks for unknown NETSY_ variables.
+// FromFlags calls Resolve for a command that uses Flags. It also calls CheckVariables.
 func FromFlags(program Program, c *cli.Context) (*Process, error) {
 	get := func(flag string) string {
 		if !c.IsSet(flag) && settingOf(flag).isSwitch {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -260,11 +259,8 @@ func (r *resolver) checkListeners(bound map[string]string) {
 	}
 	for i := range listenerSettings {
 		s := &listenerSettings[i]
-		switch value := *s.at(r.process); {
-		case s.isSwitch && !slices.Contains(switches, value):
+		if value := *s.at(r.process); s.isSwitch && !slices.Contains(switches, value) {
 			r.add(s.flag, "must be one of %v (got %q)", switches, value)
-		case flags.Protects(s.flag) && value != "" && len(List(value)) == 0: // what is left of "$A,$B"
-			r.add(s.flag, "%s", flags.EmptyProtection)
 		}
 	}
 	r.checkCiphers()

@@ -79,8 +79,6 @@ func TestListenersAreRefused(t *testing.T) {
 		"(--client-cert-auth): needs --trusted":       secure.with("client-cert-auth", "true"),
 		"(--client-crl-file): needs --trusted":        secure.with("client-crl-file", "crl"),
 		"allowed-hostname): needs --trusted":          secure.with("client-cert-allowed-hostname", "a"),
-		"allowed-hostname): is empty":                 secure.with("trusted-ca-file", ca.CertFile, "client-cert-allowed-hostname", ","),
-		"(--host-whitelist): is empty":                plain.with("host-whitelist", ", ,"),
 		"(--cert-file): is required":                  secure.with("cert-file", "", "key-file", ""),
 		"(--key-file): is required":                   secure.with("key-file", ""),
 		"(--trusted-ca-file): /nowhere: no such file": secure.with("trusted-ca-file", "/nowhere"),

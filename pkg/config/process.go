@@ -137,7 +137,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkIdentity()
 	r.checkEndpoint()
 	r.checkBackup()
-	r.checkDirectories()
+	r.checkLocalBackup()
 	r.checkLoss()
 	r.checkEncryption()
 	r.checkVariables(environ)
@@ -166,8 +166,7 @@ func (r *resolver) warn(path, format string, args ...any) {
 
 func (r *resolver) uses(s *setting) bool { return s.programs&r.program != 0 }
 
-// take copies the values into the Process and applies defaults. An empty value counts as unset, because manifests and
-// unit files often define empty variables. The programs have refused an empty protection by now (flags.RefuseEmpty).
+// take copies the values into the Process, and applies the defaults of those that are unset.
 func (r *resolver) take(get func(string) string) {
 	for i := range settings {
 		s := &settings[i]

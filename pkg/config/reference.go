@@ -52,7 +52,7 @@ JSON with comments and trailing commas. Durations are strings such as "500ms", "
 const settingsHead = `
 ## Environment variables and flags
 
-Each variable is also a flag, which wins: ` + "`NETSY_NODE_ID` is `--node-id`" + `. An empty variable counts as unset, but an empty [security setting](security.md) is refused. An unknown ` + "`NETSY_`" + ` variable is refused if its name is very close to a setting that is not set, because it is then probably a typo. Any other unknown variable only causes a warning.
+Each variable is also a flag, which wins: ` + "`NETSY_NODE_ID` is `--node-id`" + `. An empty flag is refused, unless its help says what that means. So is an empty variable that names a bucket, a key, a file or a directory, or that restricts clients. Other empty variables count as unset. An unknown ` + "`NETSY_`" + ` variable is refused if its name is very close to a setting that is not set, because it is then probably a typo. Any other unknown variable only causes a warning.
 Spaces, quotes and a carriage return around a value are ignored. Levels, formats and other choices may be written in any case, true and false also as yes and no, or on and off. Numbers are decimal, even with leading zeros.
 
 Each program's ` + "`--help`" + ` describes its variables, as does ` + "`netsyctl config explain NAME`" + `.

@@ -9,13 +9,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/memory"
 )
 
-// Program identifies one of Netsy's servers. Values are bits that can be combined into a set.
+// Program identifies one of Netsy's programs. Values are bits that can be combined into a set.
 type Program int
 
 const (
 	NodeProgram Program = 1 << iota
 	ElectorProgram
 	CompactorProgram
+	CtlProgram // netsyctl, which has variables but no Process
 
 	allPrograms = NodeProgram | ElectorProgram | CompactorProgram
 	overTLS     = NodeProgram | ElectorProgram
@@ -29,6 +30,8 @@ func (p Program) String() string {
 		return "netsy-elector"
 	case CompactorProgram:
 		return "netsy-compactor"
+	case CtlProgram:
+		return "netsyctl"
 	}
 	return "netsy"
 }

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -17,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/redact"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/version"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 )
 
@@ -35,7 +37,7 @@ func assemble(commands []*command.Spec) Program {
 
 Each command's --help has examples. Flags can go anywhere. --at takes a point in time, --into a destination.`,
 		CustomAppHelpTemplate: programHelp,
-		Flags:                 []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; or set NETSY_BUCKET"}},
+		Flags:                 flags.Lenient([]cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; or set NETSY_BUCKET"}}),
 		Version:               version.Get().String(),
 		HideHelpCommand:       true,
 		Suggest:               true,
@@ -43,7 +45,7 @@ Each command's --help has examples. Flags can go anywhere. --at takes a point in
 		ErrWriter:             redact.Writer(os.Stderr),
 		OnUsageError:          usageError,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Action:                noCommand,
+		Action:                checked(noCommand),
 	}
 	for _, c := range commands {
 		app.Commands = append(app.Commands, c.CLI())
@@ -59,17 +61,23 @@ func prepare(commands []*cli.Command) {
 		if c.Action == nil {
 			c.Action = noCommand
 		}
-		c.Action = refusingKeys(c.Action)
+		c.Action = checked(c.Action)
 		prepare(c.Subcommands)
 	}
 }
 
-// refusingKeys wraps action so that it fails if a private key was passed in place of a file name, or if the
-// name is empty.
-func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
+// checked wraps action with the checks that every command has. flags.Lenient has refused empty flags by then.
+func checked(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if err := cmp.Or(flags.RefuseKeys(c), flags.RefuseEmpty(c)); err != nil {
+		if err := flags.RefuseKeys(c); err != nil {
 			return command.WrongUse("%w", err)
+		}
+		if slices.Contains(c.Args().Slice(), "") {
+			return command.WrongUse("an argument %w", flags.ErrEmpty)
+		}
+		// A shell has the user's own variables too, so the warnings would accompany every command.
+		if refused, _ := config.CheckVariables(config.CtlProgram, os.Environ(), c.IsSet); len(refused) > 0 {
+			return command.WrongUse("%w", refused)
 		}
 		return action(c)
 	}

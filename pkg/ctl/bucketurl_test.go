@@ -35,7 +35,7 @@ func TestWhichBucket(t *testing.T) {
 	dir := t.TempDir()
 	contexts, file := filepath.Join(dir, "contexts.json"), filepath.Join(dir, "cluster.jsonc")
 	for name, text := range map[string]string{
-		contexts: `{"current": "a", "contexts": {"a": {"bucket": "current"}, "b": {"bucket": "file:///missing/named"}}}`,
+		contexts: `{"current": "a", "contexts": {"a": {"bucket": "./current"}, "bare": {"bucket": "name/prod"}, "b": {"bucket": "file:///missing/named"}}}`,
 		file:     `{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": "/missing/of-file"}}`,
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -54,9 +54,13 @@ func TestWhichBucket(t *testing.T) {
 		{"", "cluster show --bucket /missing/other --config " + file, "keep one of them"},
 		{"", "cluster show --bucket /missing/other --context b", "give one"},
 		{"", "config validate --bucket /missing/other " + file, "1 problem"},
+		{"", "init --context bare", "has no scheme"},
+		{"name/prod", "init", "has no scheme"},
 		{"", "status --bucket s3:/typo", "must be s3://"},
 	} {
-		t.Setenv("NETSY_BUCKET", c.variable)
+		if t.Setenv("NETSY_BUCKET", c.variable); c.variable == "" {
+			os.Unsetenv("NETSY_BUCKET")
+		}
 		if _, err := ctltest.Run(t, strings.Fields(c.args)...); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("NETSY_BUCKET=%s netsyctl %s: got %v, want %q", c.variable, c.args, err, c.says)
 		}

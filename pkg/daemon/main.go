@@ -3,7 +3,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,7 +111,7 @@ func (p Program) app(begins func()) *cli.App {
 			return fmt.Errorf("%w%s (see --help)", err, flags.Hint(err, c.App.Flags))
 		},
 		Action: func(c *cli.Context) error {
-			if err := cmp.Or(flags.RefuseKeys(c), flags.RefuseEmpty(c)); err != nil {
+			if err := flags.RefuseKeys(c); err != nil {
 				return err
 			}
 			if c.Args().Present() {

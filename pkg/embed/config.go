@@ -160,8 +160,8 @@ func (c Config) check() error {
 		if _, ok := c.fields()[name]; ok {
 			return fmt.Errorf("Config.Flags: %q has a field of its own in Config: set that instead", name)
 		}
-		if flags.Protects(name) && c.Flags[name] == "" {
-			return fmt.Errorf("Config.Flags: %q %s", name, flags.EmptyProtection)
+		if flags.IsEmpty(c.Flags[name]) {
+			return fmt.Errorf("Config.Flags: %q %w", name, flags.ErrEmpty)
 		}
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("Config.Flags: an embedded member has no setting %q%s", name, text.Hint(name, known))

@@ -1,63 +1,28 @@
 package flags
 
 import (
-	"fmt"
-	"os"
-	"slices"
-
-	"github.com/urfave/cli/v2"
+	"errors"
+	"strings"
 )
 
-// protections lists the flags of all programs that turn a protection on. A cluster file may name the master key.
-var protections = []string{
-	"encryption-key", "into-encryption-key", "from-encryption-key", "config", "into-config", "tls-ca", "tls-cert", "tls-key",
-	"cert-file", "key-file", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname",
-	"cipher-suites", "tls-min-version", "host-whitelist",
-}
+// ErrEmpty refuses an empty value. A script's unset variable leaves one behind, and a program that took it for "not
+// given" would act on another cluster, on all keys, or without a protection.
+var ErrEmpty = errors.New("is empty: give it a value, or leave it out")
 
-// Protects reports whether a flag turns a protection on. An empty value of such a flag usually comes from a script's
-// unset variable, so it must never be taken for "off".
-func Protects(name string) bool { return slices.Contains(protections, name) }
+// IsEmpty reports whether v has no more than what "$A" or "$A,$B" leave behind if the variables are unset.
+func IsEmpty(v string) bool { return strings.Trim(Clean(v), ", \t") == "" }
 
-// EmptyProtection explains, after the setting's name, why its empty value is refused.
-const EmptyProtection = "is empty, which would turn a protection off: give it a value, or leave the setting out"
+// ifEmpty introduces the meaning of an empty value in a flag's help.
+const ifEmpty = "; if empty, "
 
-// RefuseEmpty returns an error if a flag that Protects, or its variable, is present but empty.
-func RefuseEmpty(c *cli.Context) error {
-	for _, level := range c.Lineage() {
-		if level.Command == nil {
-			continue
-		}
-		for _, f := range level.Command.Flags {
-			if Protects(f.Names()[0]) && isEmpty(level, f) {
-				return fmt.Errorf("%s %s", label(f), EmptyProtection)
-			}
-		}
+// IfEmpty returns the help of a flag that accepts an empty value. Lenient looks for the meaning in the help, so no flag
+// can accept an empty value without explaining it.
+func IfEmpty(usage, meaning string) string { return usage + ifEmpty + meaning }
+
+// checkEmpty returns ErrEmpty if v is empty, and the flag's help doesn't say what that means.
+func checkEmpty(usage, v string) error {
+	if IsEmpty(v) && !strings.Contains(usage, ifEmpty) {
+		return ErrEmpty
 	}
 	return nil
-}
-
-func isEmpty(c *cli.Context, f cli.Flag) bool {
-	if name := f.Names()[0]; c.IsSet(name) {
-		return Clean(c.String(name)) == ""
-	}
-	return slices.ContainsFunc(variablesOf(f), func(variable string) bool {
-		value, present := os.LookupEnv(variable)
-		return present && Clean(value) == ""
-	})
-}
-
-func variablesOf(f cli.Flag) []string {
-	if d, ok := f.(cli.DocGenerationFlag); ok {
-		return d.GetEnvVars()
-	}
-	return nil
-}
-
-// label names a flag, and its variable if it has one.
-func label(f cli.Flag) string {
-	if variables := variablesOf(f); len(variables) > 0 {
-		return fmt.Sprintf("%s (--%s)", variables[0], f.Names()[0])
-	}
-	return "--" + f.Names()[0]
 }

@@ -1,40 +1,45 @@
 package flags
 
 import (
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v2"
 )
 
-func TestRefuseEmpty(t *testing.T) {
-	for name, c := range map[string]struct {
-		variables map[string]string
-		args      []string
-		want      string
+func TestEmptyValues(t *testing.T) {
+	for _, c := range []struct {
+		variable string
+		args     []string
+		want     string // the value of --name, or a part of the error
 	}{
-		"nothing":                       {},
-		"another setting":               {variables: map[string]string{"T_LEVEL": ""}, args: []string{"--level="}},
-		"a flag":                        {args: []string{"--encryption-key="}, want: "T_KEY (--encryption-key) is empty"},
-		"quotes from an env file":       {variables: map[string]string{"T_KEY": `""`}, want: "T_KEY"},
-		"a variable":                    {variables: map[string]string{"T_KEY": ""}, want: "T_KEY"},
-		"a switch's variable":           {variables: map[string]string{"T_AUTH": ""}, want: "T_AUTH"},
-		"a flag over a good variable":   {variables: map[string]string{"T_KEY": "k"}, args: []string{"--encryption-key", " "}, want: "T_KEY"},
-		"a good flag over the variable": {variables: map[string]string{"T_KEY": "", "T_AUTH": ""}, args: []string{"--encryption-key=k", "--client-cert-auth"}},
+		{args: []string{"--name="}, want: "is empty"},
+		{args: []string{"-n", " "}, want: "is empty"},
+		{args: []string{"--name", `""`}, want: "is empty"},
+		{args: []string{"--name", ", ,"}, want: "is empty"},
+		{args: []string{"--name=", "--name=a"}, want: "is empty"},
+		{args: []string{"--on="}, want: "is empty"},
+		{args: []string{"--item=a", "--item="}, want: "is empty"},
+		{variable: "good", args: []string{"--name="}, want: "is empty"},
+		{variable: "good", args: []string{"--explained=", "--item=a"}, want: "name=good"},
+		{variable: "", want: "name=default"},
+		{variable: "", args: []string{"-n", " a, "}, want: "name= a, "},
 	} {
-		t.Run(name, func(t *testing.T) {
-			for variable, value := range c.variables {
-				t.Setenv(variable, value)
-			}
-			app := &cli.App{Action: RefuseEmpty, Flags: Lenient([]cli.Flag{
-				&cli.StringFlag{Name: "encryption-key", EnvVars: []string{"T_KEY"}},
-				&cli.BoolFlag{Name: "client-cert-auth", EnvVars: []string{"T_AUTH"}},
-				&cli.StringFlag{Name: "level", EnvVars: []string{"T_LEVEL"}},
-			})}
-			err := app.Run(append([]string{"program"}, c.args...))
-			if (err != nil) != (c.want != "") || err != nil && !strings.HasPrefix(err.Error(), c.want) {
-				t.Errorf("got %v, want %q", err, c.want)
-			}
-		})
+		t.Setenv("T_NAME", c.variable)
+		app := &cli.App{
+			Writer: io.Discard,
+			Action: func(c *cli.Context) error { return fmt.Errorf("name=%s", c.String("name")) },
+			Flags: Lenient([]cli.Flag{
+				&cli.StringFlag{Name: "name", Aliases: []string{"n"}, EnvVars: []string{"T_NAME"}, Value: "default"},
+				&cli.StringFlag{Name: "explained", Usage: IfEmpty("a file", "none")},
+				&cli.BoolFlag{Name: "on"},
+				&cli.StringSliceFlag{Name: "item"},
+			}),
+		}
+		if err := app.Run(append([]string{"program"}, c.args...)); !strings.Contains(err.Error(), c.want) {
+			t.Errorf("T_NAME=%s %q: got %q, want %q", c.variable, c.args, err, c.want)
+		}
 	}
 }

@@ -9,13 +9,17 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Lenient wraps boolean, numeric and duration flags so that this package parses them and their environment variables.
-// The CLI library's parsers read 010 as 8, and report only "parse error" for an invalid value. Values are available
-// from the cli.Context as usual, but a flag's Destination is not set.
+// Lenient wraps flags so that this package parses them and their environment variables. Every flag of every program
+// passes through it. The CLI library's parsers accept an empty value, read 010 as 8, and report only "parse error" for an
+// invalid value. Values are available from the cli.Context as usual, but a flag's Destination is not set.
 func Lenient(flags []cli.Flag) []cli.Flag {
 	out := make([]cli.Flag, len(flags))
 	for i, f := range flags {
 		switch f := f.(type) {
+		case *cli.StringFlag:
+			out[i] = parsedBy(f, f.Value, func(v string) (string, error) { return v, nil })
+		case *cli.StringSliceFlag:
+			out[i] = repeatedFlag{f}
 		case *cli.BoolFlag:
 			out[i] = parsedBy(f, f.Value, Bool)
 		case *cli.IntFlag:
@@ -75,12 +79,13 @@ func parsedBy[T any](f libraryFlag, def T, parse func(string) (T, error)) cli.Fl
 	return &parsedFlag[T]{libraryFlag: f, def: def, parse: parse}
 }
 
-// Apply defines the flag in set. The first non-empty environment variable overrides the default.
+// Apply defines the flag in set. The first non-empty environment variable overrides the default. Whether a variable may
+// be empty is for config.CheckVariables to say, because some variables have no flag.
 func (f *parsedFlag[T]) Apply(set *flag.FlagSet) error {
-	v := &value[T]{v: f.def, parse: f.parse, isBool: !f.TakesValue()}
+	v := &value[T]{v: f.def, parse: f.parse, usage: f.GetUsage(), isBool: !f.TakesValue()}
 	f.fromEnv = false
 	for _, name := range f.GetEnvVars() {
-		if text := Clean(os.Getenv(name)); text != "" && !f.fromEnv {
+		if text := Clean(os.Getenv(name)); !IsEmpty(text) && !f.fromEnv {
 			if err := v.Set(text); err != nil {
 				return fmt.Errorf("%s (--%s): %w (got %q)", name, f.Names()[0], err, text)
 			}
@@ -100,10 +105,14 @@ func (f *parsedFlag[T]) IsSet() bool { return f.fromEnv }
 type value[T any] struct {
 	v      T
 	parse  func(string) (T, error)
+	usage  string
 	isBool bool
 }
 
 func (v *value[T]) Set(text string) (err error) {
+	if err := checkEmpty(v.usage, text); err != nil {
+		return fmt.Errorf("it %w", err)
+	}
 	v.v, err = v.parse(text)
 	return err
 }
@@ -111,3 +120,15 @@ func (v *value[T]) Set(text string) (err error) {
 func (v *value[T]) String() string   { return fmt.Sprint(v.v) }
 func (v *value[T]) Get() any         { return v.v }
 func (v *value[T]) IsBoolFlag() bool { return v.isBool }
+
+// repeatedFlag is a flag that may be repeated. The library collects its values, so they are checked after parsing.
+type repeatedFlag struct{ *cli.StringSliceFlag }
+
+func (f repeatedFlag) RunAction(c *cli.Context) error {
+	for _, v := range c.StringSlice(f.Name) {
+		if err := checkEmpty(f.Usage, v); err != nil {
+			return WrongUse("a value of --%s %w", f.Name, err)
+		}
+	}
+	return f.StringSliceFlag.RunAction(c)
+}

@@ -25,6 +25,14 @@ func RefuseKeys(c *cli.Context) error {
 	return nil
 }
 
+// label names a flag, and its variable if it has one.
+func label(f cli.Flag) string {
+	if d, ok := f.(cli.DocGenerationFlag); ok && len(d.GetEnvVars()) > 0 {
+		return fmt.Sprintf("%s (--%s)", d.GetEnvVars()[0], f.Names()[0])
+	}
+	return "--" + f.Names()[0]
+}
+
 // RedactPasswords removes from s any password given as --user NAME:PASSWORD in args. If the command line is malformed,
 // an error may quote the password as a stray argument or as another flag's value.
 func RedactPasswords(s string, args []string) string {

@@ -32,7 +32,7 @@ type member struct {
 func newMember(t *testing.T, name, bucket string, args ...string) *member {
 	m := &member{t: t, dir: proc.Dir(t), name: name, clientAddr: testutil.FreeAddr(t), peerAt: "http://" + testutil.FreeAddr(t)}
 	must(t, os.Symlink(tools.Path(t, "netsy-node"), filepath.Join(m.dir, "etcd")))
-	m.env = []string{"NETSY_BUCKET=" + bucket}
+	m.inBucket(bucket)
 	m.args = append([]string{
 		"--name", name, "--data-dir", m.dataDir(), "--listen-client-urls", m.url(), "--advertise-client-urls", m.url(),
 		"--listen-peer-urls", m.peerAt, "--initial-advertise-peer-urls", m.peerAt,

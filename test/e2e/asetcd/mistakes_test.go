@@ -42,7 +42,9 @@ func (m *member) has(key string) *member {
 }
 
 func (m *member) inBucket(bucket string) *member {
-	m.env = []string{"NETSY_BUCKET=" + bucket}
+	if m.env = nil; bucket != "" {
+		m.env = []string{"NETSY_BUCKET=" + bucket}
+	}
 	return m
 }
 
@@ -93,7 +95,9 @@ func TestLaterStarts(t *testing.T) {
 
 	m.name, m.peerAt = "new", first
 	bracketed := strings.Replace(m.url(), "127.0.0.1", "[127.0.0.1]", 1)
-	m.start("--name=new", "--initial-advertise-peer-urls=", "--listen-client-urls="+bracketed, "--advertise-client-urls="+bracketed).has("k")
+	at := slices.Index(m.args, "--initial-advertise-peer-urls")
+	m.args = slices.Delete(m.args, at, at+2)
+	m.start("--name=new", "--listen-client-urls="+bracketed, "--advertise-client-urls="+bracketed).has("k")
 	if wantMembers(ctx, m, m); idOf(ctx, m) != id {
 		t.Error("the member has another id")
 	}

@@ -179,7 +179,7 @@ func TestCertUserNames(t *testing.T) {
 			t.Errorf("want the user %q in\n%s", name, out)
 		}
 	}
-	for _, name := range []string{"", "alice\r", " alice", "\xff", strings.Repeat("a", 65)} {
+	for _, name := range []string{" ", "alice\r", " alice", "\xff", strings.Repeat("a", 65)} {
 		if _, err := ctltest.Run(t, "cert", "user", "--dir", dir, name); err == nil || !strings.Contains(err.Error(), "a user's name must") {
 			t.Errorf("the user %q: got the error %v, want a refusal of the name", name, err)
 		}

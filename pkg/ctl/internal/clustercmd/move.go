@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -62,9 +61,6 @@ func runMove(c *command.Call) (command.Result, error) {
 	if c.Bool("prepare") && c.Bool("abort") {
 		return nil, command.WrongUse("give one of --prepare and --abort")
 	}
-	if err := checkMeansDirectory(c); err != nil {
-		return nil, err
-	}
 	o, err := backupcmd.CopyOptions(c, false)
 	if err != nil {
 		return nil, err
@@ -85,25 +81,6 @@ func runMove(c *command.Call) (command.Result, error) {
 	}
 	r.Warnings = backupcmd.DamagedWarnings(c.Advice, m.Result())
 	return &r, nil
-}
-
-// checkMeansDirectory returns an error if a multi-node cluster would be moved into a local directory whose name looks
-// like a bucket URL with the scheme left out.
-func checkMeansDirectory(c *command.Call) error {
-	to := c.String("into")
-	if to == "" || c.Bool("abort") || strings.Contains(to, "://") || strings.HasPrefix(to, ".") || filepath.IsAbs(to) {
-		return nil
-	}
-	b, err := c.OpenBucket()
-	if err != nil {
-		return err
-	}
-	nodes, _, err := b.Registry.NewNodeList().Refresh(c.Context)
-	if err != nil || len(nodes) < 2 {
-		return err
-	}
-	return command.WrongUse("%q is a directory on this machine, and the cluster has several nodes: for a bucket write %q; "+
-		"to confirm the directory, write %q", to, "s3://"+to, "./"+to)
 }
 
 func (r *moveResult) move(c *command.Call, m *backup.Mover, clusterID string) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 )
 
@@ -21,7 +22,7 @@ func EtcdDestinationFlags(endpoints string) []cli.Flag { return etcdFlags(endpoi
 
 func etcdFlags(endpoints, name string, aliases ...string) []cli.Flag {
 	credential := func(name, usage string) cli.Flag {
-		return &cli.StringFlag{Name: name, Usage: usage + " [$" + etcdVariable(name) + "]"}
+		return &cli.StringFlag{Name: name, Usage: flags.IfEmpty(usage, "the variable is ignored") + " [$" + etcdVariable(name) + "]"}
 	}
 	return []cli.Flag{
 		&cli.StringFlag{Name: name, Aliases: aliases, Usage: endpoints},

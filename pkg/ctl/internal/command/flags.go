@@ -74,7 +74,7 @@ func (c *Call) TempDir() string { return c.String("temp-dir") }
 func (c *Call) OneOf(flags ...string) (given string, err error) {
 	for _, name := range flags {
 		switch {
-		case !c.IsSet(name) || c.String(name) == "":
+		case !c.IsSet(name):
 		case given != "":
 			return "", WrongUse("give one of --%s and --%s", given, name)
 		default:

@@ -34,7 +34,7 @@ func setCommand() *command.Spec {
 		Usage:     "change settings of a cluster",
 		ArgsUsage: "SETTING=VALUE...",
 		Description: `Records the values in the bucket. Running processes follow quota_mb, compaction_… and
-durability.heartbeat_delay within 15 s, and snapshot.… at the next pass. They take other settings at their
+durability.heartbeat_delay within 20 s, and snapshot.… at the next pass. They take other settings at their
 next start. A process whose own file or flag has the setting keeps its value, except that the longer
 retention always applies.
 

@@ -63,7 +63,7 @@ func undoMode(c *command.Call, selected bool) (string, error) {
 		return "", command.WrongUse("--%s and --%s can't be combined: give one", given[0], given[1])
 	case selected && standsAlone:
 		return "", command.WrongUse("--%s takes no key, object, --prefix or --namespace", mode)
-	case !selected && (isMoment || mode == "deletion" || c.IsSet("prefix") || c.Bool("cancel-deletion")):
+	case !selected && (isMoment || mode == "deletion" || c.Bool("cancel-deletion")):
 		return "", c.SeeHelp("undo what? give a key, an object, --prefix or --namespace")
 	case c.Bool("delete-new") && !isMoment:
 		return "", command.WrongUse("--delete-new needs a moment: add --at")

@@ -21,10 +21,7 @@ func SelectionFlags() []cli.Flag {
 // Selection parses SelectionFlags.
 func Selection(c *command.Call) (query.Selection, error) {
 	sel := query.Selection{Prefix: c.String("prefix"), Namespace: c.String("namespace")}
-	switch {
-	case c.IsSet("namespace") && sel.Namespace == "":
-		return sel, command.WrongUse("--namespace is empty: give a namespace's name")
-	case strings.Contains(sel.Namespace, "/"):
+	if strings.Contains(sel.Namespace, "/") {
 		return sel, command.WrongUse("--namespace takes a name such as shop, not %q: for a part of a key use --prefix", sel.Namespace)
 	}
 	return sel, RefuseReserved(sel.Prefix)

@@ -4,7 +4,6 @@ import (
 	"io"
 
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/target"
@@ -38,9 +37,6 @@ type initResult struct {
 }
 
 func runInit(c *command.Call) (command.Result, error) {
-	if err := config.CheckScheme(c.String("bucket")); err != nil {
-		return nil, command.WrongUse("--bucket: %v", err)
-	}
 	b, err := c.OpenBucketOr(target.Create)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/base/redact"
 	"github.com/netsy-io/netsy/pkg/base/text"
+	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Contexts is ~/.config/netsy/contexts.json.
@@ -129,8 +130,11 @@ func (f *Contexts) get(name string) (Names, error) {
 	case !x.namesCluster():
 		return x, flags.WrongUse("%s: context %q names no cluster file: set its config, or its bucket", f.path, name)
 	}
-	if x.Bucket != "" && !strings.Contains(x.Bucket, ":") && !strings.HasPrefix(x.Bucket, "~/") && !filepath.IsAbs(x.Bucket) {
-		x.Bucket = filepath.Join(filepath.Dir(f.path), x.Bucket)
+	if x.Bucket != "" {
+		var err error
+		if x.Bucket, err = config.BucketIn(filepath.Dir(f.path), flags.Clean(x.Bucket)); err != nil {
+			return x, flags.WrongUse("%s: bucket of context %q %w", f.path, name, err)
+		}
 	}
 	if redact.IsBareKey(x.EncryptionKey) {
 		return x, flags.WrongUse("%s: encryption_key of context %q %s", f.path, name, redact.BareKeyGiven)

@@ -41,7 +41,7 @@ func (t *Target) useMachine() error {
 	}
 	key, named := values["NETSY_ENCRYPTION_KEY"]
 	if t.names.EncryptionKey = cmp.Or(t.names.EncryptionKey, key); named && t.names.EncryptionKey == "" {
-		return flags.WrongUse("NETSY_ENCRYPTION_KEY in %s %s", unitDir, flags.EmptyProtection)
+		return flags.WrongUse("NETSY_ENCRYPTION_KEY in %s %w", unitDir, flags.ErrEmpty)
 	}
 	t.unitBackup = values["NETSY_BACKUP_BUCKET"]
 	if len(misread) > 0 && t.warn != nil {

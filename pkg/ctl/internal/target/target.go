@@ -78,8 +78,7 @@ func (t *Target) chooseCluster(in Input) (err error) {
 	return err
 }
 
-// variable returns the value of a flag's environment variable. Passing the flag, even with an empty value, disables the
-// variable.
+// variable returns the value of a flag's environment variable. Passing the flag disables the variable.
 func (in Input) variable(flag string) string {
 	if _, typed := in.Typed[flag]; typed {
 		return ""

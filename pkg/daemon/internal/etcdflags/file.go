@@ -107,6 +107,10 @@ func (t *translator) parseFile(path string, content []byte) (values, error) {
 			t.ignore(source, "It is not an etcd setting.")
 		}
 	}
+	if len(given) == 0 && len(t.problems) == 0 { // a failed template, or a file that is still being written
+		return nil, config.Problems{{File: path, Delivered: true,
+			Message: "has no settings, so the node would serve without its addresses and certificates: restore the file"}}
+	}
 	return given, nil
 }
 

@@ -29,6 +29,9 @@ NETSY_BUCKET names the bucket that holds the data: s3://, gs://, azblob:// or a 
 share it. The default is a directory below --data-dir, which allows only one member. Netsy's other settings are NETSY_
 variables too (see netsy-node --help).
 
+An empty flag is refused, unless Netsy doesn't use its value. So is an empty variable that names a bucket, a key, a file
+or a directory, and a --config-file without settings. An empty field in that file counts as not given.
+
 Exit status 0 after SIGTERM or the member's removal, 75 if the disk must be kept, 78 if a setting is wrong,
 1 after any other failure.
 `

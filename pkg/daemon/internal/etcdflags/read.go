@@ -43,6 +43,7 @@ func (t *translator) read(args []string) error {
 	maps.Copy(t.given, flags)
 	file, ok := t.given["config-file"]
 	if !ok {
+		t.refuseEmptyPaths()
 		for _, name := range slices.Sorted(maps.Keys(flags)) {
 			if v, both := variables[name]; both {
 				t.refuse(v.source, "is set as well as --%s, which etcd refuses too: remove one of them", name)
@@ -76,12 +77,10 @@ func (t *translator) readFlags(args []string) (values, error) {
 			define = set.BoolFunc
 		}
 		define(s.name, "", func(text string) error {
-			if s.isSwitch && flags.Clean(text) == "" { // an empty value most likely comes from expanding an unset variable
-				return errors.New("must be true or false")
-			}
-			if given[s.name] = (value{flags.Clean(text), "--" + s.name}); given[s.name].text == "" {
-				t.empty[s.name] = given[s.name]
-				delete(given, s.name)
+			if !flags.IsEmpty(text) {
+				given[s.name] = value{flags.Clean(text), "--" + s.name}
+			} else if s.isUsed() || s.isSwitch {
+				return fmt.Errorf("it %w", flags.ErrEmpty)
 			}
 			return nil
 		})

@@ -61,7 +61,7 @@ var table = []row{
 	{names: "self-signed-cert-validity", security: true, announce: true,
 		note: "A self-signed certificate is never stored: its key exists only in the process's memory."},
 	{names: "auth-token", security: true, apply: (*translator).authToken,
-		note: "With simple and jwt alike, tokens are signed with the cluster's own secret and are valid on every node. " +
+		note: "With simple and jwt alike, tokens are random, are stored only as hashes, and are valid on every node. " +
 			"The ttl of jwt counts from a token's last use. Tokens from other issuers are not accepted."},
 	{names: "auth-token-ttl", security: true, apply: (*translator).authTokenTTL,
 		note: "Seconds after its last use at which a token expires, at least 5. By default an hour."},

@@ -57,7 +57,7 @@ type translator struct {
 	Config
 	env      map[string]string
 	given    values
-	empty    values            // etcd's settings that are present, but have no value
+	empty    values            // etcd's variables and fields that are present, but have no value
 	netsy    map[string]string // values for Netsy's settings, by flag
 	problems config.Problems
 	warnings config.Problems
@@ -75,8 +75,8 @@ func Translate(args, environ []string) (*Config, error) {
 	} else if err != nil {
 		return nil, config.Problems{{Message: err.Error()}}
 	}
-	t.problems = append(t.problems, config.MisspeltEncryption(environ)...)
 	t.applyTable()
+	t.checkVariables(environ)
 	name := cmp.Or(t.given["name"].text, "default")
 	t.Membership.Name = name
 	t.byDefault("listen-client-urls", "http://localhost:2379")
@@ -92,7 +92,7 @@ func Translate(args, environ []string) (*Config, error) {
 	if err := t.resolve(); err != nil {
 		return nil, err
 	}
-	if t.refuseEmpty(); len(t.problems) > 0 {
+	if t.refuseEmptyChecks(); len(t.problems) > 0 {
 		return nil, t.problems
 	}
 	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
@@ -133,6 +133,8 @@ func (t *translator) applyTable() {
 			v.text = strconv.FormatBool(on)
 		}
 		switch {
+		case s.isUsed() && flags.IsEmpty(v.text): // a list of empty items
+			t.refuse(v.source, "%v", flags.ErrEmpty)
 		case s.treatment == refused && flags.Word(v.text) != s.harmless:
 			t.refuse(v.source, "is refused. %s", s.note)
 		case s.treatment == ignored:
@@ -145,6 +147,12 @@ func (t *translator) applyTable() {
 			}
 		}
 	}
+}
+
+// checkVariables checks the NETSY_ variables as netsy-node does. etcd's settings take the place of the flags.
+func (t *translator) checkVariables(environ []string) {
+	refused, warnings := config.CheckVariables(config.NodeProgram, environ, func(flag string) bool { return t.given[flag].text != "" })
+	t.problems, t.warnings = append(t.problems, refused...), append(t.warnings, warnings...)
 }
 
 func (t *translator) refuse(source, format string, args ...any) {

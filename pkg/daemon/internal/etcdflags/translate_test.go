@@ -58,7 +58,6 @@ func TestDefaults(t *testing.T) {
 	if p.Listeners.CORS != "" {
 		t.Errorf("web pages of %q may call the node, want none", p.Listeners.CORS)
 	}
-	accepted(t, "ETCD_TRUSTED_CA_FILE= --cert-file=") // without TLS they turn nothing off
 	if p.BindClient+p.BindElection+p.BindHealth != "" || !p.WithElector || !p.WithCompactor {
 		t.Errorf("ports that etcd doesn't have, or a role is missing: %+v", p)
 	}
@@ -142,12 +141,18 @@ func TestRefusals(t *testing.T) {
 		"--initial-cluster=a=http://a:1,b=http://b:1": "set NETSY_BUCKET",
 		"--discovery-srv=example.com":                 "set NETSY_BUCKET",
 		"--client-cert-auth":                          "--client-cert-auth: would protect nothing",
-		"--client-cert-auth=":                         "must be true or false",
+		"--client-cert-auth=":                         "is empty",
 		"ETCD_CFG_CLIENT_CERT_AUTH=true":              "write ETCD_CLIENT_CERT_AUTH",
 		"--config-file=name.yaml --client-cert-auth":  "is about security",
 		"--config-file=typo.yaml":                     "client-certs-auth: is not a setting",
 		"NETSY_ENCRYPTION_KEY=":                       "NETSY_ENCRYPTION_KEY: is empty",
-		tls + "--trusted-ca-file=":                    "--trusted-ca-file: is empty",
+		tls + "--trusted-ca-file=":                    "-trusted-ca-file: it is empty",
+		tls + "ETCD_HOST_WHITELIST=,":                 "ETCD_HOST_WHITELIST: is empty",
+		"NETSY_BUCKET=":                               "NETSY_BUCKET: is empty",
+		"NETSY_BUCKET=name/prod":                      "has no scheme",
+		"NETSY_BUCKT=s3://name/prod":                  "did you mean NETSY_BUCKET?",
+		"ETCD_DATA_DIR=":                              "ETCD_DATA_DIR: is empty",
+		"ETCD_CONFIG_FILE=":                           "ETCD_CONFIG_FILE: is empty",
 		tls + "ETCD_CLIENT_CERT_AUTH=":                "ETCD_CLIENT_CERT_AUTH: is empty",
 		"--config-file=blank.yaml":                    "client-transport-security.trusted-ca-file: is empty",
 		"--config-file=list.yaml":                     "must be YAML",

@@ -151,7 +151,7 @@ func (t *translator) authToken(name, text string) error {
 	}
 	t.Logins.TokenTTL = ttl.Truncate(time.Second)
 	t.Notes = append(t.Notes, Note{Setting: t.given[name].source,
-		Text: fmt.Sprintf("Tokens are signed with the cluster's own secret instead of this key, and expire %s after their last use.", ttl)})
+		Text: fmt.Sprintf("This key is not read. Tokens are random, are stored only as hashes, and expire %s after their last use.", ttl)})
 	return nil
 }
 

@@ -218,17 +218,17 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 
 	at := fmt.Sprint("--at=", before)
 	for line, says := range map[string]string{
-		"history /app/a":                      "precious",
-		"get /app/a " + at:                    "precious",
-		fmt.Sprint("diff --since=", before+3): "",
-		"du":                                  "/app",
-		"pin add old " + at:                   "old",
-		"bucket verify":                       "follows a gap",
-		"bucket log":                          "",
-		"restore --into trial":                "jump",
-		"export etcd --out old.db " + at:      "--mark-compacted",
+		"history /app/a":                          "precious",
+		"get /app/a " + at:                        "precious",
+		fmt.Sprint("diff --since=", before+3):     "",
+		"du":                                      "/app",
+		"pin add old " + at:                       "old",
+		"bucket verify":                           "follows a gap",
+		"bucket log":                              "",
+		"restore --into ./trial":                  "jump",
+		"export etcd --out old.db " + at:          "--mark-compacted",
 		"config set snapshot.restore_window=720h": "",
-		"config show": "",
+		"config show":                             "",
 	} {
 		w.ends(w.inBucket(line), 0, says)
 	}
