@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
+	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/fitness"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
@@ -47,6 +48,9 @@ func damaged(err error) bool {
 func (n *Node) termFailed(err error) error {
 	if fatal := n.storeFailed(err); fatal != nil { // also degrades the node for a failing disk
 		return fatal
+	}
+	if short, ok := errors.AsType[*registry.MismatchError](err); ok && short.Kind == registry.MismatchShort {
+		n.belowFloor.Store(true)
 	}
 	if what := storageTrouble(primary.ReasonOf(err)); what != "" {
 		n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)

@@ -182,7 +182,7 @@ func (d *shutdown) upload(ctx context.Context, c *registry.Cluster) error {
 		Logger:      n.log,
 		LoadMetrics: n.meters.loading,
 	}
-	err := primary.Upload(ctx, cfg, quorum.DeferredSealOf(c), func(ctx context.Context) error {
+	err := primary.Upload(ctx, cfg, primary.StartStateOf(c), func(ctx context.Context) error {
 		now, err := n.witnessed.Cluster(ctx)
 		if err == nil && now.Epoch != cfg.Epoch {
 			err = &primary.HigherEpochError{Own: cfg.Epoch, Seen: now.Epoch, Where: registry.ClusterKey}
@@ -238,7 +238,7 @@ func (v *leaver) Leave(ctx context.Context, c registry.Cluster) (err error) {
 	return err
 }
 
-// swap writes the given epoch and the rule d to cluster.json, and names no Primary. The node
+// swap writes the given epoch, the rule d and the end of the object log to cluster.json, and names no Primary. The node
 // promises that epoch first. Otherwise it could, after a restart, send acks to an earlier Primary
 // that still counts it as a voter.
 func (v *leaver) swap(ctx context.Context, from registry.Cluster, epoch record.Epoch, d registry.Durability) (registry.Cluster, error) {
@@ -247,6 +247,8 @@ func (v *leaver) swap(ctx context.Context, from registry.Cluster, epoch record.E
 	}
 	return v.Registry.SwapCluster(ctx, from, func(c *registry.Cluster) error {
 		c.Epoch, c.Primary, c.Durability = epoch, registry.NodeRef{}, d
+		_, logged, _ := v.Store.Logged()
+		c.NoteLogged(logged)
 		return nil
 	})
 }

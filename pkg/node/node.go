@@ -57,6 +57,7 @@ type Node struct {
 	others       *registry.NodeList               // used only by stayRegistered
 	leaving      chan struct{}                    // signals that an elector knows this node is stopping; capacity 1
 	loading      atomic.Bool                      // the local copy is catching up
+	belowFloor   atomic.Bool                      // a term could not start, because the newest chunks are lost; see CheckFloor
 	preloaded    chan struct{}                    // closed once loadAhead has finished, and runRoles owns the local copy
 	forwards     streamCounter                    // open forward streams from replicas
 	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil

@@ -10,7 +10,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -233,20 +232,15 @@ func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, erro
 	if err != nil {
 		return primary.StartState{}, asDeposed(err)
 	}
-	return primary.StartState{
-		Durability: c.Durability,
-		Compaction: c.CompactionRevision,
-		Origin:     c.Origin,
-		Loss:       c.Loss,
-		Reserved:   c.Reserved,
-		Deferred:   quorum.DeferredSealOf(&c),
-	}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
+	return primary.StartStateOf(&c), asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
 }
 
-// SetDurability records the durability rule in cluster.json.
+// SetDurability records the durability rule in cluster.json, and the end of the object log. A Primary that leaves a
+// quorum thus needs no second write, which on some stores would delay its successor's election by a second.
 func (o clusterRecord) SetDurability(ctx context.Context, d registry.Durability) error {
 	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
 		c.Durability, c.LeaseFreeEpoch = d.Clone(), o.epoch
+		c.NoteLogged(o.n.monitor.logEnd().Pos)
 		return nil
 	})
 	return asDeposed(err)

@@ -44,6 +44,8 @@ type shutdown struct {
 	// flushed is the last epoch whose term on this node ended in mode object-storage. A node that has promised no later
 	// epoch has acknowledged nothing since.
 	flushed record.Epoch
+	// logEnd is where the object log ended when the shutdown had drained this node's term. It is zero on a replica.
+	logEnd record.Pos
 	// endRoles makes the node stop following, and waits for that. It may be called again.
 	endRoles func()
 	// others tracks whether another process is doing what this node would have to do by itself.
@@ -77,7 +79,9 @@ func (d *shutdown) run(stopClients func(), peer *grpc.Server, endRoles func()) (
 	n.state.failWaiters()
 	d.endRoles = endRoles
 	if n.o.Stop.Timeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
-		err = d.release()
+		if err = d.release(); err == nil {
+			d.recordLogEnd()
+		}
 	}
 	endRoles()
 	d.announce()
@@ -157,6 +161,7 @@ func (d *shutdown) drain(term *primary.Term) {
 			if err != nil {
 				d.n.log.Warn("draining was cut short", "event", logevent.PrimaryDrainFailed, "error", err)
 			}
+			d.logEnd = d.n.monitor.logEnd().Pos
 			return
 		case <-outOfTime:
 			outOfTime = nil

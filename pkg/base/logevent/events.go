@@ -120,7 +120,7 @@ const (
 	PrimaryStartFailed = "primary_start_failed"
 	// PrimaryEnded: This node's term has ended; see reason.
 	PrimaryEnded = "primary_ended"
-	// PrimaryDrainFailed: A term ended before the hand-over was complete.
+	// PrimaryDrainFailed: A term ended before the hand-over was complete, or the log's end could not be recorded.
 	PrimaryDrainFailed = "primary_drain_failed"
 	// StopWaits: A stopping node is waiting until the cluster no longer needs its disk; at_risk describes the data that
 	// depends on it.
@@ -139,7 +139,7 @@ const (
 	PreflightDeferred = "preflight_deferred"
 	// PreflightSealed: A starting Primary has sealed the object log against earlier Primaries.
 	PreflightSealed = "preflight_sealed"
-	// WritesLost: Acknowledged writes may have been lost with an abandoned disk. The line lists the revisions.
+	// WritesLost: Acknowledged writes may have been lost with an abandoned disk or chunk. The line lists the revisions.
 	WritesLost = "writes_lost"
 	// SkippingRevisions: After a loss, the new Primary is skipping the revisions that clients may have seen.
 	SkippingRevisions = "skipping_revisions"

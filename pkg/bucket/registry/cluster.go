@@ -135,6 +135,9 @@ type Cluster struct {
 	// LeaseFreeEpoch is the last epoch whose Primary has promised to use no read lease under a rule
 	// with a quorum. See LeaseFree. Earlier versions keep this field.
 	LeaseFreeEpoch record.Epoch
+	// Logged is a position that the object log has reached: its end, after a clean stop. See Floor. Earlier versions keep
+	// this field.
+	Logged record.Pos
 
 	version objectstore.Version
 	raw     object
@@ -174,6 +177,8 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.optional("deferred_seal_epoch", &c.DeferredSeal)
 	f.optional("deferred_epoch_starts", &c.DeferredStarts)
 	f.optional("lease_free_epoch", &c.LeaseFreeEpoch)
+	f.optional("logged_epoch", &c.Logged.Epoch)
+	f.optional("logged_revision", &c.Logged.Revision)
 	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
@@ -222,6 +227,10 @@ func (c *Cluster) validate() error {
 		return bad("deferred_seal_epoch", "is negative: %d", c.DeferredSeal)
 	case !ascending(c.DeferredStarts):
 		return bad("deferred_epoch_starts", "is %v, expected positive epochs and revisions that ascend", c.DeferredStarts)
+	case c.Logged.Epoch < 0:
+		return bad("logged_epoch", "is negative: %d", c.Logged.Epoch)
+	case c.Logged.Revision < 0:
+		return bad("logged_revision", "is negative: %d", c.Logged.Revision)
 	case c.Origin < 0:
 		return bad("origin", "is negative: %d", c.Origin)
 	case c.Loss.After < 0 || c.Loss.Until < c.Loss.After:
@@ -280,6 +289,10 @@ func (c *Cluster) encode() []byte {
 	}
 	if c.LeaseFreeEpoch > 0 {
 		o.set("lease_free_epoch", c.LeaseFreeEpoch)
+	}
+	if c.Logged.Revision > 0 {
+		o.set("logged_epoch", c.Logged.Epoch)
+		o.set("logged_revision", c.Logged.Revision)
 	}
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)

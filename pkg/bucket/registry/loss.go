@@ -40,7 +40,7 @@ func (d Durability) JumpEnd(logged, reserved record.Revision) record.Revision {
 // Loss records an accepted loss: acknowledged writes in the revisions (After, Until] may be gone. The next Primary
 // reuses none of these revisions.
 type Loss struct {
-	Node  NodeRef         `json:"node"` // the node whose disk was lost; if there are several, preferably the Primary
+	Node  NodeRef         `json:"node"` // the node whose disk was lost, preferably the Primary; zero if only chunks were lost
 	After record.Revision `json:"after"`
 	Until record.Revision `json:"until"`
 	At    time.Time       `json:"at"` // when the next Primary learned of the loss

@@ -36,7 +36,7 @@ type Rebuilder struct {
 
 // Rebuild restores the bucket from the nodes. If the object log lacks records that the nodes have, it writes a snapshot
 // of the source's disk as the new start of the history. It then writes a cluster.json with a later epoch, whose
-// election requires all nodes that hold the data. If members are missing, revisions jump. Rebuild deletes nothing, and
+// election requires all nodes that hold the data. If writes may be lost, revisions jump. Rebuild deletes nothing, and
 // can be retried after any error.
 func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (registry.Cluster, error) {
 	c, tail := p.Cluster, peer.TailOf(p.Source.Answer)
@@ -82,6 +82,9 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 		c.Reserved = max(c.Reserved, log.end.Revision+registry.MostReserved) // the last reservation may be lost with cluster.json
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
 		c.Loss.Others = strings.Join(p.Missing[1:], " ")
+	}
+	if c.Floor().Compare(log.end) != nil && !p.Lossless() {
+		c.AcceptShortLog(log.end.Revision, time.Now())
 	}
 	c.Encrypted = c.Encrypted || encryption.Begun(r.Store)
 	if c, err = r.Registry.ReplaceCluster(ctx, c); err != nil {

@@ -18,7 +18,7 @@ var (
 	ErrChanged = errors.New("the cluster has changed since the plan was made")
 )
 
-// Recover abandons the writes that exist only on unreachable nodes. It makes two changes to cluster.json, in one
+// Recover abandons the writes that exist only on unreachable nodes, or were in lost chunks. It makes two changes to cluster.json, in one
 // compare-and-swap:
 //   - The survivors become the voters, with quorum 0. No write commits by acks under that rule, and an election
 //     requires all of them. With no survivors, only the object log remains and any node may be elected.
@@ -38,6 +38,9 @@ func Recover(ctx context.Context, reg *registry.Registry, f Survey) (registry.Cl
 			return ErrChanged
 		}
 		quorum.GiveUp(c, f.Decision.Missing, f.Decision.Healthy, f.End.Last, time.Now())
+		if f.Short != nil {
+			c.AcceptShortLog(f.End.Last.Revision, time.Now())
+		}
 		return nil
 	})
 	if err != nil {
@@ -51,5 +54,5 @@ func Recover(ctx context.Context, reg *registry.Registry, f Survey) (registry.Cl
 func sameTerm(a, b *registry.Cluster) bool {
 	sameLeader := a.HistoryID == b.HistoryID && a.Epoch == b.Epoch && a.Primary == b.Primary
 	sameCommits := a.Durability.Equal(b.Durability) && a.Reserved == b.Reserved && a.DeferredSeal == b.DeferredSeal
-	return sameLeader && sameCommits && a.CompactionRevision == b.CompactionRevision && a.Move == b.Move
+	return sameLeader && sameCommits && a.CompactionRevision == b.CompactionRevision && a.Logged == b.Logged && a.Move == b.Move
 }

@@ -306,3 +306,21 @@ func TestHeld(t *testing.T) {
 func ref(i int, incarnation string) registry.NodeRef {
 	return registry.NodeRef{NodeID: fmt.Sprintf("n%d", i), Incarnation: incarnation}
 }
+
+func TestRecoverFromLostChunks(t *testing.T) {
+	b, stopped := newBed(t), record.Pos{Epoch: 4, Revision: 9}
+	_, err := b.reg.UpdateCluster(t.Context(), func(c *registry.Cluster) error {
+		c.Durability, c.Logged = c.Durability.WithoutDisk(nil), stopped
+		return nil
+	})
+	testutil.Must(t, err)
+	b.answer(ref(3, "1"), stopped)
+	testutil.Equal(t, "the verdict while a disk has the records", b.inspect(t).Decision.Verdict, findings.Unneeded)
+	clear(b.states)
+	c, err := Recover(t.Context(), b.reg, b.inspect(t))
+	testutil.Must(t, err)
+	if c.Epoch != 5 || c.Loss.After != 5 || c.Loss.Until <= stopped.Revision {
+		t.Errorf("got epoch %d and %+v, want epoch 5 and a jump from revision 5 beyond %d", c.Epoch, c.Loss, stopped.Revision)
+	}
+	testutil.Equal(t, "the verdict afterwards", b.inspect(t).Decision.Verdict, findings.Unneeded)
+}

@@ -18,6 +18,7 @@ type Survey struct {
 	Problems []error             // registrations that can't be parsed
 	End      objectlog.LogEnd
 	Decision findings.Decision
+	Short    *registry.MismatchError // set if the newest chunks are lost; recovery is then needed whatever the voters do
 }
 
 // Inspect reads the documents and the end of the object log, queries all registered nodes concurrently, and decides
@@ -28,13 +29,18 @@ func Inspect(ctx context.Context, store objectstore.Store, clusterID string, ask
 		return Survey{}, err
 	}
 	cluster := r.Leadership.Cluster
-	return Survey{
+	f := Survey{
 		Cluster:  cluster,
 		Nodes:    r.Asked,
 		Problems: r.Registered.Damaged,
 		End:      *r.End,
 		Decision: findings.Decide(cluster.Durability, clusterview.Answers(r.Asked)),
-	}, nil
+		Short:    findings.ShortLog(&cluster, r.End.Last, clusterview.Answers(r.Asked)),
+	}
+	if f.Short != nil {
+		f.Decision.Verdict = findings.Needed
+	}
+	return f, nil
 }
 
 // Held returns the last position known to survive, either in the object log or on a responding node.

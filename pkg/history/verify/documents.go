@@ -184,7 +184,7 @@ func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass)
 		checkEpochs(r, now.cluster, h.epoch)
 	}
 	if was.cluster != nil {
-		checkRevisions(r, was.cluster, c, r.Totals.Last)
+		checkRevisions(r, was.cluster, c, record.Pos{Epoch: r.Totals.LastEpoch, Revision: r.Totals.Last})
 	}
 	if was.members != nil || now.members != nil {
 		checkMembers(r, was, now)
@@ -223,15 +223,11 @@ func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	}
 }
 
-// checkRevisions checks the compaction revision and origin in cluster.json against the data files.
-func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end record.Revision) {
-	if c.CompactionRevision > end {
-		f := Finding{Error, KindDocument, registry.ClusterKey, fmt.Sprintf("says that history is compacted up to revision %d, but the log ends at %d", c.CompactionRevision, end),
-			"the end of the log is missing: see the other findings, and look for lifecycle rules on the bucket"}
-		if c.Durability.Mode == registry.ModeQuorum { // the remaining revisions may be only on the nodes
-			f.Severity, f.Next = Note, "the rest of the log is on the nodes, and comes with the Primary's next upload"
-		}
-		r.add(f)
+// checkRevisions checks the floor and the origin in cluster.json against the data files.
+func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end record.Pos) {
+	if floor := c.Floor(); floor.Compare(end) != nil {
+		r.add(Finding{Error, KindDocument, registry.ClusterKey, fmt.Sprintf("says that the log had reached revision %d, but it ends at %d", floor.Revision(), end.Revision),
+			"the newest chunks are missing: put them back, or start a node whose data directory has them, and look for lifecycle rules on the bucket"})
 	}
 	if c.Origin == 0 {
 		return

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -132,13 +134,6 @@ func TestIntactBeginnings(t *testing.T) {
 			b.Flush()
 			b.Snapshot(1, 3)
 			b.Documents("demo", 1, 0)
-		},
-		"compacted beyond the log, while receipts acknowledge": func(b *bed) {
-			b.Seal(1)
-			b.Write("a", "a")
-			b.Flush()
-			b.Documents("demo", 1, 9)
-			b.Put("cluster.json", bytes.Replace(b.Get("cluster.json"), []byte("object-storage"), []byte("quorum"), 1))
 		},
 		"a late compactor with an older compaction revision": func(b *bed) { *b = *longBed(t); b.Snapshot(3, 15); b.Snapshot(2, 17) },
 	} {
@@ -586,5 +581,25 @@ func TestFenceShowsTheEndOfTheLog(t *testing.T) {
 		r, err = Run(t.Context(), Options{Store: b.Store, Recent: recent})
 		testutil.Must(t, err)
 		testutil.Contains(t, "the findings without the last chunk", fmt.Sprint(r.Findings), "revisions 16 to 17 are missing")
+	}
+}
+
+// A Primary records only revisions that are in the log, in any mode.
+func TestLogEndsBelowItsFloor(t *testing.T) {
+	for name, floor := range map[string]string{
+		"compacted": `"compaction_revision":9`,
+		"stopped":   `"compaction_revision":0,"logged_epoch":1,"logged_revision":4`,
+	} {
+		b := newBed(t)
+		b.Seal(1)
+		b.Write("a", "a")
+		b.Flush()
+		b.Documents("demo", 1, 0)
+		doc := regexp.MustCompile(`"compaction_revision": *0`).ReplaceAll(b.Get("cluster.json"), []byte(floor))
+		b.Put("cluster.json", bytes.Replace(doc, []byte("object-storage"), []byte("quorum"), 1))
+		r, err := Run(t.Context(), Options{Store: b.Store})
+		if err != nil || r.Intact() || !strings.Contains(fmt.Sprint(r.Findings), "but it ends at 3") {
+			t.Errorf("%s: got %v and the error %v, want a log that ends too early", name, r, err)
+		}
 	}
 }

@@ -21,7 +21,7 @@ func mayDeferSeal(s StartState, logged record.Pos, seal record.Revision) bool {
 	d := s.Durability
 	byQuorum := d.Mode == registry.ModeQuorum && len(d.Voters) > 1 && d.Local == nil
 	jumpDone := logged.Epoch >= s.Loss.Epoch && s.Loss.Until <= s.Compaction
-	logIntact := s.Compaction <= logged.Revision
+	logIntact := s.floor().Revision() <= logged.Revision
 	return byQuorum && jumpDone && logIntact && seal <= d.JumpEnd(logged.Revision, s.Reserved)-jumpMargin
 }
 
@@ -91,9 +91,14 @@ func (p *preflight) dropSuperseded(ctx context.Context, logged record.Revision) 
 	if keep >= tail.Revision {
 		return nil
 	}
+	return p.dropAfter(ctx, keep, s.Deferred.Epoch)
+}
+
+// dropAfter sets aside the local records after revision keep, which the Primary of the given epoch has superseded.
+func (p *preflight) dropAfter(ctx context.Context, keep record.Revision, by record.Epoch) error {
 	p.log.Warn("removing local records that a later Primary has superseded", "event", logevent.LoadingTruncate,
-		"after", keep, "local_tail", tail.String(), "epoch", s.Deferred.Epoch)
-	return st.TruncateAfter(ctx, keep)
+		"after", keep, "local_tail", p.cfg.Store.Tail().String(), "epoch", by)
+	return p.cfg.Store.TruncateAfter(ctx, keep)
 }
 
 // startsAfter dates an inherited batch by the record that precedes it.

@@ -111,7 +111,7 @@ func TestUploadAfterASnapshotChecksTheEpoch(t *testing.T) {
 		}
 		cfg.Epoch++
 		before := len(w.logged())
-		err = Upload(t.Context(), cfg, w.deferred, func(context.Context) error { return ErrDeposed })
+		err = Upload(t.Context(), cfg, StartState{Deferred: w.deferred}, func(context.Context) error { return ErrDeposed })
 		if added := len(w.logged()) - before; !errors.Is(err, ErrDeposed) || added > 0 {
 			t.Errorf("%d records were uploaded: %v", added, err)
 		}
@@ -150,18 +150,7 @@ func TestSupersededRecordsAreNotUploaded(t *testing.T) {
 		"0.5.0, a stopping node refrains": {unlisted, false, false, 1},
 	} {
 		testutil.Bubble(t, func(t *testing.T) {
-			w, m, a, b := inQuorum(t)
-			m.net.Inject(chunkPuts)
-			m.mustCreate("2", "v")
-			m.mustCreate("3", "v")
-			a.mute(true)
-			b.mute(true)
-			for _, key := range []string{"4", "5"} {
-				go create(t.Context(), m.term, key, "v")
-				synctest.Wait()
-			}
-			m.term.Stop(ErrStopped)
-			m.net.Heal()
+			w, m := withUnloggedRecords(t)
 			w.set(func() {
 				if w.epoch, w.deferred = 2, c.deferred; c.lost {
 					w.loss.Epoch = 3
@@ -169,7 +158,7 @@ func TestSupersededRecordsAreNotUploaded(t *testing.T) {
 			})
 			if cfg := m.term.cfg; c.elected {
 				m.mustStart()
-			} else if cfg.Epoch = 3; (Upload(t.Context(), cfg, c.deferred, nil) != nil) != (c.want == 1) {
+			} else if cfg.Epoch = 3; (Upload(t.Context(), cfg, StartState{Deferred: c.deferred}, nil) != nil) != (c.want == 1) {
 				t.Errorf("%s: the upload should fail only if it is refused", name)
 			}
 			log := slices.DeleteFunc(w.logged(), func(r record.Record) bool { return r.Epoch > 1 })
@@ -178,4 +167,48 @@ func TestSupersededRecordsAreNotUploaded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node has the revisions 2 to 5 of epoch 1 beyond the log, and knows that 2 and 3 are committed.
+func TestUploadRespectsTheFloor(t *testing.T) {
+	testutil.Heavy(t)
+	accepted := registry.Loss{After: 1, Until: 100}
+	for name, c := range map[string]struct {
+		start StartState
+		want  record.Revision // the end of the log; 1 if the upload is refused
+	}{
+		"it has the lost records":          {StartState{Logged: record.Pos{Epoch: 1, Revision: 5}}, 5},
+		"it lacks one":                     {StartState{Logged: record.Pos{Epoch: 1, Revision: 6}}, 1},
+		"it lacks a compacted one":         {StartState{Compaction: 6}, 1},
+		"a later Primary wrote them":       {StartState{Logged: record.Pos{Epoch: 2, Revision: 4}}, 1},
+		"the loss of one is accepted":      {StartState{Logged: record.Pos{Epoch: 1, Revision: 6}, Loss: accepted}, 5},
+		"the loss of that term's accepted": {StartState{Logged: record.Pos{Epoch: 2, Revision: 4}, Loss: accepted}, 3},
+	} {
+		testutil.Bubble(t, func(t *testing.T) {
+			w, m := withUnloggedRecords(t)
+			cfg := m.term.cfg
+			cfg.Epoch = 3
+			err := Upload(t.Context(), cfg, c.start, nil)
+			testutil.Equal(t, name+": refused", has[*registry.MismatchError](err), c.want == 1)
+			log := w.logged()
+			testutil.Equal(t, name+": the end of the log", log[len(log)-1].Revision, c.want)
+		})
+	}
+}
+
+// withUnloggedRecords returns a stopped Primary with two committed and two uncommitted revisions beyond the log.
+func withUnloggedRecords(t *testing.T) (*world, *machine) {
+	w, m, a, b := inQuorum(t)
+	m.net.Inject(chunkPuts)
+	m.mustCreate("2", "v")
+	m.mustCreate("3", "v")
+	a.mute(true)
+	b.mute(true)
+	for _, key := range []string{"4", "5"} {
+		go create(t.Context(), m.term, key, "v")
+		synctest.Wait()
+	}
+	m.term.Stop(ErrStopped)
+	m.net.Heal()
+	return w, m
 }

@@ -36,7 +36,7 @@ func (p *preflight) planJump(ctx context.Context, end record.Pos) (until record.
 			return 0, fmt.Errorf("recording that writes may be lost: %w", err)
 		}
 		p.loss, p.noted = loss, true
-		p.log.Warn("acknowledged writes may be lost with a disk that was given up", "event", logevent.WritesLost,
+		p.log.Warn("acknowledged writes may be missing after an accepted loss", "event", logevent.WritesLost,
 			"node", loss.Node, "kept_up_to", loss.After, "missing_up_to", loss.Until)
 	}
 	return min(p.loss.Until, end.Revision+jumpChunk), nil

@@ -12,7 +12,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -75,15 +74,15 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 
 // Upload is the first half of a preflight, for a stopping node. It appends the local records that
 // the object log lacks, and begins no term. No other node may write chunks in cfg.Epoch. The
-// argument deferred comes from the cluster.json that began that epoch. checkEpoch must read
+// argument s comes from the cluster.json that began that epoch. checkEpoch must read
 // cluster.json, and fail if a later epoch has begun.
-func Upload(ctx context.Context, cfg Config, deferred quorum.DeferredSeal, checkEpoch func(context.Context) error) error {
+func Upload(ctx context.Context, cfg Config, s StartState, checkEpoch func(context.Context) error) error {
 	cfg.complete()
 	p := preflight{
 		cfg:        cfg,
 		log:        cfg.Logger,
 		checkEpoch: checkEpoch,
-		startState: func() (StartState, error) { return StartState{Deferred: deferred}, nil },
+		startState: func() (StartState, error) { return s, nil },
 	}
 	end, err := p.catchUp(ctx)
 	if err != nil {
@@ -108,7 +107,30 @@ func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	if err == nil && p.cfg.Store.Tail().Revision > end.Last.Revision {
 		err = p.dropSuperseded(ctx, end.Last.Revision)
 	}
+	if err == nil {
+		err = p.checkFloor(ctx, end.Last.Revision)
+	}
 	return end, err
+}
+
+// checkFloor fails if neither the object log nor the local copy has all records that the log once had. It precedes the
+// upload, because the log would win over a disk that still has those records. The argument logged is the end of the log.
+func (p *preflight) checkFloor(ctx context.Context, logged record.Revision) error {
+	st := p.cfg.Store
+	s, err := p.startState()
+	if err != nil {
+		return err
+	}
+	tail := st.Tail()
+	if short := s.floor().Compare(tail); short != nil {
+		return short
+	}
+	// After an accepted loss, this disk may hold records that the Primary of the lost chunks has superseded.
+	keep := max(logged, st.KnownCommitted())
+	if tail.Epoch >= s.Logged.Epoch || keep >= tail.Revision {
+		return nil
+	}
+	return p.dropAfter(ctx, keep, s.Logged.Epoch)
 }
 
 // uploadAndSeal uploads the local records that the log lacks, with their original epochs. It then wins the next slot

@@ -56,6 +56,24 @@ type StartState struct {
 	Loss       registry.Loss   // the last accepted loss
 	Reserved   record.Revision // see registry.Cluster
 	Deferred   quorum.DeferredSeal
+	Logged     record.Pos // see registry.Cluster
+}
+
+// StartStateOf returns the state that a writer of the object log inherits from c.
+func StartStateOf(c *registry.Cluster) StartState {
+	return StartState{
+		Durability: c.Durability,
+		Compaction: c.CompactionRevision,
+		Origin:     c.Origin,
+		Loss:       c.Loss,
+		Reserved:   c.Reserved,
+		Deferred:   quorum.DeferredSealOf(c),
+		Logged:     c.Logged,
+	}
+}
+
+func (s StartState) floor() registry.Floor {
+	return registry.Floor{Logged: s.Logged, Compaction: s.Compaction, Loss: s.Loss}
 }
 
 // Config configures a term. See Config.complete for the defaults.

@@ -158,7 +158,7 @@ func (d fakeClusterRecord) StartState(ctx context.Context) (t StartState, err er
 	err = d.StillPrimary(ctx)
 	d.m.w.set(func() {
 		w := d.m.w
-		t = StartState{w.durability.Clone(), w.compaction, w.origin, w.loss, w.reserved, w.deferred}
+		t = StartState{w.durability.Clone(), w.compaction, w.origin, w.loss, w.reserved, w.deferred, record.Pos{}}
 	})
 	return t, err
 }

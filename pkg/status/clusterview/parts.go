@@ -77,6 +77,10 @@ var parts = []part{{
 	name: "the end of the log", use: forDisplay, need: required, every: listEvery, slow: true,
 	read: (*Collector).readEnd, redact: nothingSecret,
 	seen: func(s *Seen) *time.Time { return &s.End },
+	// Either the log has grown, or it has lost chunks.
+	provisional: func(r *Reading) bool {
+		return r.End != nil && r.Leadership != nil && r.Leadership.Cluster.Floor().Compare(r.End.Last) != nil
+	},
 }, {
 	name: "the copier's report", use: forDisplay, need: deniable, every: listEvery,
 	read: (*Collector).readBackup, redact: redactBackup,

@@ -93,7 +93,7 @@ type View struct {
 // Loss records an accepted loss of a single node's disk, or of a quorum's disks. Acknowledged writes with revisions in
 // (After, Until] may be missing.
 type Loss struct {
-	NodeID string          `json:"node_id"`
+	NodeID string          `json:"node_id"` // empty if chunks were lost instead
 	After  record.Revision `json:"after_revision"`
 	Until  record.Revision `json:"until_revision"`
 	At     time.Time       `json:"at"`
@@ -108,7 +108,8 @@ func lossOf(l registry.Loss) *Loss {
 }
 
 func (l *Loss) String() string {
-	return fmt.Sprintf("everything up to revision %d is kept; later writes that %s acknowledged may be missing, up to revision %d", l.After, l.NodeID, l.Until)
+	return fmt.Sprintf("everything up to revision %d is kept; later writes that %s acknowledged may be missing, up to revision %d",
+		l.After, cmp.Or(l.NodeID, "the cluster"), l.Until)
 }
 
 // Users summarizes the cluster's use of etcd's Auth API.

@@ -266,7 +266,10 @@ func lossFindings(s *Observation) []Finding {
 		return nil
 	}
 	disks := "the disk of " + l.NodeID + " was"
-	if len(l.Others) > 0 {
+	switch {
+	case l.NodeID == "":
+		disks = "lost chunks were"
+	case len(l.Others) > 0:
 		disks = "the disks of " + strings.Join(l.Others, ", ") + " and " + l.NodeID + " were"
 	}
 	return []Finding{attention(fmt.Sprintf("%s ago %s given up: %s.", text.Age(s.Now.Sub(l.At)), disks, l),

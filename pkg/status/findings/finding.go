@@ -133,6 +133,7 @@ var checks = []struct {
 	{inactiveBucketFindings, OnBucket, true},
 	{strayFindings, OnBucket, true},
 	{historyFindings, OnBucket, true},
+	{shortLogFindings, OnBucket, true},
 	{diskFindings, OnBucket, true},
 	{certificateFindings, OnCertificate, false},
 	{accessFindings, OnBucket, false},

@@ -49,6 +49,8 @@ func historyFindings(s *Observation) []Finding {
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and check again after 30 s. "+
 			"Only if that data is permanently lost, rebuild the bucket without it.", missing)
 		f = f.withFix(advice.Netsyctl("cluster", "recover", "--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", peer.TailOf(plan.Source.Answer).Revision, missing))
+	case plan.Short != nil:
+		f = shortLogFinding(plan.Short, peer.TailOf(plan.Source.Answer).Revision)
 	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
 	default:

@@ -20,6 +20,8 @@ type RebuildPlan struct {
 	Holders []registry.NodeRef // the responding nodes that hold part of that history, including Source
 	Missing []string           // ids of the other members, whose disks may hold the only copies of acknowledged writes
 
+	Short *registry.MismatchError // set if even Source lacks records that the object log once had
+
 	Cluster registry.Cluster        // cluster.json as read; zero if it is missing
 	Seen    registry.ClusterVersion // the highest value of each field that any node has seen or promised
 
@@ -74,8 +76,12 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 	p.Missing = slices.DeleteFunc(slices.Compact(members), func(id string) bool {
 		return slices.ContainsFunc(p.Holders, func(h registry.NodeRef) bool { return h.NodeID == id })
 	})
+	p.Short = ShortLog(&p.Cluster, end, clusterview.Answers(nodes))
 	return p, p.check(nodes)
 }
+
+// Lossless reports whether the rebuilt bucket has every acknowledged write.
+func (p *RebuildPlan) Lossless() bool { return len(p.Missing) == 0 && p.Short == nil }
 
 // check returns an error if the plan can't be executed yet.
 func (p *RebuildPlan) check(nodes []clusterview.Asked) error {

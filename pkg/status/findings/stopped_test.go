@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
 
@@ -63,4 +66,33 @@ func TestRoleAtItsQuotaIsANote(t *testing.T) {
 	testutil.Equal(t, "the verdict", r.Verdict, Healthy)
 	testutil.Contains(t, "the findings", fmt.Sprint(r.Findings), "The role full")
 	testutil.Lacks(t, "the findings", fmt.Sprint(r.Findings), "roomy", "unlimited")
+}
+
+func TestStoppedWithoutItsLastChunk(t *testing.T) {
+	short := func(s *Observation) {
+		s.View.Cluster = &registry.Cluster{Logged: record.Pos{Epoch: 1, Revision: 9}}
+		s.View.ObjectLog = &clusterview.LogEnd{Epoch: 1, Revision: 8}
+		s.End = s.Leadership
+	}
+	r := shutDown(peer.Timeout, policy.Elector).with(short).Report()
+	testutil.Equal(t, "the verdict", r.Verdict, Down)
+	testutil.Contains(t, "the command", r.Findings[0].Command, "cluster recover --accept-data-loss")
+
+	s := shutDown(peer.Timeout, policy.Elector).with(short)
+	s.End = s.Leadership.Add(-time.Second)
+	testutil.Equal(t, "the findings if the log was read first", len(shortLogFindings(s)), 0)
+}
+
+// All members answer, but the disks that had the log's end were replaced.
+func TestRebuildFromShortDisksLosesWrites(t *testing.T) {
+	end := record.Pos{Epoch: 1, Revision: 5}
+	for tail, lossless := range map[int64]bool{8: false, 9: true} {
+		n := clusterview.Asked{Answer: &peerpb.NodeState{
+			NodeId: "n1", PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA, Tail: &peerpb.Pos{Epoch: 1, Revision: tail},
+			History: &peerpb.History{Mismatch: string(registry.MismatchShort)},
+		}}
+		p, err := PlanRebuild(&registry.Cluster{Epoch: 1, Logged: record.Pos{Epoch: 1, Revision: 9}}, end, []clusterview.Asked{n})
+		testutil.Must(t, err)
+		testutil.Equal(t, fmt.Sprint("lossless from revision ", tail), p.Lossless(), lossless)
+	}
 }

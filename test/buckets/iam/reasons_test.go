@@ -31,7 +31,7 @@ var reasons = map[string]map[string]reason{
 		"bootstrap.netsy":       findsTraces,
 		"trust/*":               readsTrust,
 		"trust/peer/*":          writesTrust,
-		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode and compaction"},
+		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode, compaction and the log's end"},
 		"members.json":          {"clusterview.Refresh", "the status page"},
 		"nodes/*":               {"registry.RegisterNode", "writes its own and reads all at each start, as the status page does"},
 		"leader/elector.json":   {"leaderlock.Read", "at each start, and for MemberList: where the elector is"},

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/status/findings"
 )
 
-// Loss is the output of netsyctl cluster recover when voters have been lost.
+// Loss is the output of netsyctl cluster recover when voters or the newest chunks have been lost.
 type Loss struct {
 	ClusterID  string              `json:"cluster_id"`
 	Needed     bool                `json:"needed"` // if false, recovery is refused
@@ -25,6 +25,7 @@ type Loss struct {
 	ObjectLog  *clusterview.LogEnd `json:"object_log"`
 	Nodes      []askedRow          `json:"nodes"`
 	Problems   []string            `json:"problems"`
+	LostUpTo   record.Revision     `json:"lost_up_to,omitempty"` // the object log had this revision, and has lost it
 
 	// Held is the last position known to survive. Writes acknowledged after it are at risk.
 	Held struct {
@@ -55,6 +56,9 @@ func lossOf(f recovery.Survey) *Loss {
 		Durability: clusterview.RuleOf(f.Cluster.Durability), ObjectLog: clusterview.LogEndOf(f.End), Nodes: []askedRow{}, Problems: []string{}}
 	for _, p := range f.Problems {
 		l.Problems = append(l.Problems, p.Error())
+	}
+	if f.Short != nil {
+		l.LostUpTo = f.Cluster.Floor().Revision()
 	}
 	seen := map[registry.NodeRef]bool{}
 	for _, n := range f.Nodes {
@@ -107,14 +111,17 @@ func (l *Loss) Table(w io.Writer) {
 	}
 	table.Row(w)
 	table.Row(w, fmt.Sprintf("Left: everything up to revision %d of epoch %d (%s).", l.Held.Revision, l.Held.Epoch, l.Held.On))
-	if !l.Held.Healthy {
+	if !l.Held.Healthy && l.LostUpTo == 0 { // lost chunks degrade every node that was elected
 		table.Row(w, fmt.Sprintf("Repair %s first: it can't be elected in this state, so writes that only it holds would also be lost.", l.Held.On))
 	}
 	table.Row(w, "At risk: "+l.risk())
 }
 
-// risk describes the writes at risk: those acknowledged by nodes but not yet in the object log.
+// risk describes the writes at risk: those acknowledged by nodes but not in the object log.
 func (l *Loss) risk() string {
+	if l.LostUpTo > 0 {
+		return fmt.Sprintf("the later writes, whose chunks the bucket has lost. The object log had reached revision %d.", l.LostUpTo)
+	}
 	what := "later acknowledged writes that exist only on nodes that don't answer. "
 	if w := l.Durability.Local; w != nil {
 		what = fmt.Sprintf("writes that %s acknowledged in the last %gs before it was lost. ", l.Durability.Voters[0].NodeID, w.Window)

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,8 @@ type rebuildResult struct {
 	Revision record.Revision `json:"revision"`
 	Missing  []string        `json:"missing"`   // members that are unreachable or have lost their data
 	Epoch    record.Epoch    `json:"new_epoch"` // 0 if nothing was changed
+
+	LostUpTo record.Revision `json:"lost_up_to,omitempty"` // the object log had this revision, and no node that answers has it
 }
 
 // rebuild prints the plan, and executes it if the flags allow.
@@ -30,11 +33,14 @@ func rebuild(c *command.Call, b *command.Bucket, p *findings.RebuildPlan) (comma
 		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: peer.TailOf(p.Source.Answer).Revision,
 		Missing: append([]string{}, p.Missing...),
 	}
-	agreed := c.Bool("accept-data-loss") || (c.Bool("from-nodes") && len(p.Missing) == 0)
+	if p.Short != nil {
+		result.LostUpTo = p.Cluster.Floor().Revision()
+	}
+	agreed := c.Bool("accept-data-loss") || (c.Bool("from-nodes") && p.Lossless())
 	plan := command.WithTable(result, func(w io.Writer) { result.planTable(c, w, agreed) })
 	switch {
 	case !agreed && c.Bool("from-nodes"):
-		return plan, fmt.Errorf("nothing was done: start %s with the data, or add --accept-data-loss", strings.Join(p.Missing, ", "))
+		return plan, fmt.Errorf("nothing was done: start %s with the data, or add --accept-data-loss", cmp.Or(strings.Join(p.Missing, ", "), "a node"))
 	case !agreed:
 		return plan, nil
 	case c.IsTable(): // JSON and YAML output is a single document, printed after the change
@@ -67,9 +73,14 @@ func (r *rebuildResult) planTable(c *command.Call, w io.Writer, agreed bool) {
 	table.Row(w, "cause", r.Cause)
 	table.Row(w, "kept", fmt.Sprintf("everything up to revision %d, from the disk of %s", r.Revision, r.Source))
 	next := "to rebuild the bucket from the nodes: " + c.Advice.Netsyctl("cluster", "recover", "--from-nodes")
-	if len(r.Missing) == 0 {
+	switch {
+	case len(r.Missing) == 0 && r.LostUpTo == 0:
 		table.Row(w, "at risk", "nothing: all members answer")
-	} else {
+	case len(r.Missing) == 0:
+		table.Row(w, "at risk", fmt.Sprintf("the later writes: the object log had reached revision %d", r.LostUpTo))
+		next = "start a node whose data directory has them; to rebuild the bucket without them: " +
+			c.Advice.Netsyctl("cluster", "recover", "--accept-data-loss")
+	default:
 		table.Row(w, "at risk", "later writes that only these members hold: "+strings.Join(r.Missing, ", "))
 		next = "start these with their data directories; to rebuild the bucket without them: " +
 			c.Advice.Netsyctl("cluster", "recover", "--accept-data-loss")

@@ -40,6 +40,9 @@ Lost bucket: if the bucket was emptied or rolled back, --from-nodes copies the h
 running nodes. Nothing is lost if all of them respond; otherwise --accept-data-loss is required. If
 objects are damaged, --from-nodes adds a snapshot of a node's disk while the cluster runs.
 
+Lost chunks: if the bucket has lost its newest chunks and no disk has them, --accept-data-loss lets the
+cluster continue without their writes.
+
   netsyctl cluster recover --bucket s3://prod/netsy
   netsyctl cluster recover --bucket s3://prod/netsy --from-nodes
   netsyctl cluster recover --bucket s3://prod/netsy --accept-data-loss`,
@@ -128,8 +131,8 @@ func mayRecover(o observe.Observation) error {
 	}
 }
 
-// giveUpVoters prints the writes at risk and, with --accept-data-loss, abandons the lost voters. If no voter is lost,
-// it prints the other findings.
+// giveUpVoters prints the writes at risk and, with --accept-data-loss, abandons the lost voters or chunks. If none
+// is lost, it prints the other findings.
 func giveUpVoters(c *command.Call, b *command.Bucket, found []findings.Finding) (command.Result, error) {
 	ask, err := c.Asker(b.ClusterID)
 	if err != nil {

@@ -88,8 +88,11 @@ func (m *Monitor) probeBucket(ctx context.Context) {
 	}
 }
 
-// checkBucket returns nil if this node can read and write the bucket.
+// checkBucket returns nil if this node can read and write the bucket, and could continue its history.
 func (m *Monitor) checkBucket(ctx context.Context) error {
+	if err := m.cfg.Node.CheckFloor(ctx); err != nil {
+		return err
+	}
 	return m.tryBucket(ctx, func(cleanUp func()) { cleanUp() })
 }
 

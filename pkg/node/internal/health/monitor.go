@@ -33,6 +33,8 @@ type Node interface {
 	AwaitWrite()
 	// CheckDisk returns nil if the database can be read and written.
 	CheckDisk(context.Context) error
+	// CheckFloor returns nil unless the node's last term failed for lost chunks, and the next one would too.
+	CheckFloor(context.Context) error
 	// CheckRelease returns nil if the disk may be deleted. For fit, see resync.Release.
 	CheckRelease(ctx context.Context, fit func(nodeID string) bool) error
 }

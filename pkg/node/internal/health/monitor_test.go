@@ -83,6 +83,8 @@ func (n *fakeNode) State() *pb.NodeState     { return &pb.NodeState{} }
 func (n *fakeNode) Peers() map[string]string { return nil }
 func (n *fakeNode) AwaitWrite()              { n.writeHangs.pass(n.t.Context()) }
 
+func (n *fakeNode) CheckFloor(context.Context) error { return nil }
+
 func (n *fakeNode) CheckDisk(ctx context.Context) error {
 	n.writeHangs.pass(ctx)
 	if f := n.duringCheck.Swap(nil); f != nil {
