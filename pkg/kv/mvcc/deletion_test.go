@@ -322,6 +322,37 @@ func TestLargeDeletionIsDecodedOnce(t *testing.T) {
 	}
 }
 
+func TestWatchesOfDeletedKeysShareOneRead(t *testing.T) {
+	b := begin(t)
+	b.fill(t, rangedel.Large)
+	b.deleteAll(t)
+	cancelled, cancel := context.WithCancel(t.Context()) // it fails every read of the database
+	cancel()
+	read := func(ctx context.Context, key string) (got string, _ error) {
+		err := b.BareEvents(ctx, 3, 3, []byte(key), nil, func(rev record.Revision, evs []*mvccpb.Event) error {
+			got += fmt.Sprint(rev, evs)
+			return nil
+		})
+		return got, err
+	}
+	noErrors(t, b.ChangedKeys(t.Context(), 3, 3, func(record.Revision, []byte) error { return nil }))
+	_, err := read(cancelled, "k000007")
+	testutil.ErrorIs(t, "a deletion that may not be the published one", err, context.Canceled)
+	want, err := read(t.Context(), "k000007")
+	noErrors(t, err)
+	got, err := read(cancelled, "k000007")
+	noErrors(t, err)
+	testutil.Equal(t, "the event from the cache", got, want)
+	got, err = read(t.Context(), "k000007a")
+	noErrors(t, err)
+	testutil.Equal(t, "the events of another key", got, "")
+
+	b.put(t, "later", "write")
+	noErrors(t, b.Compact(t.Context(), 4))
+	_, err = read(t.Context(), "k000007")
+	testutil.ErrorIs(t, "after a compaction", err, ErrCompacted)
+}
+
 func TestEventBytes(t *testing.T) {
 	b := begin(t)
 	b.put(t, "a", "12345")

@@ -24,6 +24,8 @@ type indexedDeletion struct {
 	id    deletionID
 	index *rangedel.Index
 	first block.Entry // of the first tombstone
+
+	published bool // a read of the published history has found it, so nothing can replace it; guarded by deletionCache.mu
 }
 
 // A deletionID identifies a deletion. The position alone would not, because an uncommitted revision can be replaced.
@@ -58,10 +60,35 @@ func (c *deletionCache) get(r *block.Reader, e *block.Entry) (*indexedDeletion, 
 		c.bytes -= c.deletions[0].index.Size()
 		c.deletions = slices.Delete(c.deletions, 0, 1)
 	}
-	d := &indexedDeletion{id, index, stored.First}
+	d := &indexedDeletion{id: id, index: index, first: stored.First}
 	c.deletions = append(c.deletions, d)
 	c.bytes += index.Size()
 	return d, nil
+}
+
+// notePublished records that the published history has a record at pos.
+func (c *deletionCache) notePublished(pos record.Pos) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range c.deletions {
+		d.published = d.published || (d.id.epoch == pos.Epoch && d.id.pos.Revision() == pos.Revision)
+	}
+}
+
+// deletes reports whether the published revision rev is known to delete key. No revision changes a key twice.
+func (c *deletionCache) deletes(rev record.Revision, key []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.deletions, func(d *indexedDeletion) bool {
+		return d.published && d.id.pos.Revision() == rev && d.has(key)
+	})
+}
+
+func (d *indexedDeletion) has(key []byte) bool {
+	for range d.index.Range(key, newKeyRange(key, nil).past) {
+		return true
+	}
+	return false
 }
 
 // each calls fn with the entry of each tombstone of the given keys. The entry is valid until fn returns.

@@ -66,6 +66,10 @@ func (s *Store) Events(ctx context.Context, from, to record.Revision, key, end [
 func (s *Store) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte,
 	fn func(rev record.Revision, evs []*mvccpb.Event) error,
 ) error {
+	// Each key of a large deletion may have a watch. A transaction for each would cost ten times as much as its event.
+	if single(end) && from == to && from >= s.CompactRevision() && s.deletions.deletes(from, key) {
+		return fn(from, []*mvccpb.Event{event(&record.Record{Revision: from, Key: key, Deleted: true}, nil)})
+	}
 	return s.events(ctx, from, to, newKeyRange(key, end), false, fn)
 }
 
@@ -154,6 +158,9 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		p, err := reader.Piece(each, to, eventPiece)
 		if err != nil {
 			return err
+		}
+		if len(p.Records) > 0 && p.Records[0].Deleted {
+			s.deletions.notePublished(p.Records[0].Pos())
 		}
 		var before map[*record.Record]*record.Record
 		if previous {
