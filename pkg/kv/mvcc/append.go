@@ -201,7 +201,7 @@ func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	}
 	next.tail = after.tail
 	s.forgetLogged(next)
-	return w.renewSalt()
+	return w.setSalt(s.journal.NewSalt())
 }
 
 // mayTruncate returns a *TruncateError if a truncation after rev would remove records that readers have seen, or that

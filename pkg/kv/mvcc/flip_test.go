@@ -307,7 +307,7 @@ func TestDamagedWALAfterAPowerCut(t *testing.T) {
 	b.put(t, "torn", testutil.Incompressible(50_000))
 	im := imageOf(t, b.dir)
 	delete(im, lockName)
-	delete(im, journalName) // it would make up for the torn commit
+	clear(im[journalName]) // it would make up for the torn commit
 	for at := 0; at < synced; at += 3 + at/4 {
 		damaged := im.flipped(walName, 8*at)
 		if _, err := damaged.open(t, dir); !errors.Is(err, ErrCorrupt) {

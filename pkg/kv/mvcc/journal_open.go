@@ -40,7 +40,7 @@ func readJournal(ctx context.Context, q sqlfile.Querier, path string) (r recover
 		return r, err
 	}
 	salt, err := readSalt(ctx, q)
-	if err != nil || salt == noSalt {
+	if err != nil || salt == journal.NoSalt {
 		return r, err
 	}
 	stored, err := readInts(ctx, q, selectDurable, durableColumns)
@@ -64,25 +64,35 @@ func readJournal(ctx context.Context, q sqlfile.Querier, path string) (r recover
 	return r, nil
 }
 
-// noSalt is the salt of a database that has never had a frame.
-const noSalt journal.Salt = 0
-
 // readSalt returns the salt of the database's frames. A damaged salt would hide them all, so it is stored twice.
 func readSalt(ctx context.Context, q sqlfile.Querier) (journal.Salt, error) {
 	row, err := readInts(ctx, q, "SELECT salt, inverse FROM journal", 2)
 	if err != nil {
-		return noSalt, err
+		return journal.NoSalt, err
 	}
 	if row[0] != ^row[1] {
-		return noSalt, &block.DamageError{What: "the journal's salt doesn't match its inverse"}
+		return journal.NoSalt, &block.DamageError{What: "the journal's salt doesn't match its inverse"}
 	}
 	return journal.Salt(row[0]), nil
 }
 
-// renewSalt makes the open transaction void all frames. A transaction that removes records must call it, or their frames
+// setSalt makes the open transaction void all frames. A transaction that removes records must call it, or their frames
 // would continue the database again after a restart. The caller holds tailMu.
-func (w *writer) renewSalt() error {
-	w.newSalt = new(journal.NewSalt())
-	_, err := w.conn.ExecContext(context.Background(), "UPDATE journal SET salt = ?1, inverse = ~?1", int64(*w.newSalt))
+func (w *writer) setSalt(salt journal.Salt) error {
+	w.newSalt = &salt
+	_, err := w.conn.ExecContext(context.Background(), "UPDATE journal SET salt = ?1, inverse = ~?1", int64(salt))
+	return err
+}
+
+// endJournal folds the journal, saves the logged position, and clears the salt. The database is then complete by itself,
+// and Open can take a salt without its file for a loss.
+func (s *Store) endJournal() error {
+	s.tailMu.Lock()
+	defer s.tailMu.Unlock()
+	unsaved := !s.LoggedStored() || len(s.unfolded.Load().Records) > 0
+	err := s.runTransaction("close", foldJournal, func(w *writer, _ *durable) error { return w.setSalt(journal.NoSalt) })
+	if !unsaved || IsFull(err) { // nothing is lost: the journal keeps its records, with the logged position of the last append
+		return nil
+	}
 	return err
 }

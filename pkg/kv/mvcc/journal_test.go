@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -190,7 +191,9 @@ func TestDamagedJournal(t *testing.T) {
 	}
 	salvaged, err := Salvage(ctx, partial, t.TempDir())
 	noErrors(t, err, salvaged.Close())
-	testutil.Contains(t, "the damage of a partial copy", salvaged.Damage, journalName+" is absent")
+	testutil.Contains(t, "the damage of a partial copy", salvaged.Damage, "the journal is damaged or absent")
+	_, err = Open(ctx, options(partial))
+	testutil.ErrorIs(t, "opening a partial copy", err, ErrCorrupt)
 
 	delete(last, lockName) // a power cut may lose the watermark
 	s, err := last.open(t, dir)
@@ -215,6 +218,35 @@ func TestSalvageClaimsNoLossThatItCantProve(t *testing.T) {
 	noErrors(t, err, salvaged.Close())
 	testutil.Equal(t, "the salvaged tail", salvaged.Tail(), tail)
 	testutil.Contains(t, "the damage", salvaged.Damage, "unless the node stopped cleanly")
+}
+
+func TestCleanlyClosedStoreNeedsNoJournal(t *testing.T) {
+	b := journaled(t)
+	tail := b.Tail()
+	noErrors(t, b.Close(), os.Remove(filepath.Join(b.dir, journalName)))
+	salvaged, err := Salvage(ctx, b.dir, t.TempDir())
+	noErrors(t, err, salvaged.Close())
+	testutil.Equal(t, "the damage", salvaged.Damage, "")
+	testutil.Equal(t, "the tail", openDir(t, b.dir).Tail(), tail)
+}
+
+// The WAL of a killed node holds its whole last start, so the database alone looks like one that was closed cleanly.
+func TestSalvageNoticesALostWAL(t *testing.T) {
+	b := wellUsed(t)
+	noErrors(t, b.Close())
+	s := openDir(t, b.dir)
+	noErrors(t, s.Append(ctx, next(s, 1)))
+	for _, lost := range [][]string{{walName}, {walName, lockName}} {
+		dir := t.TempDir()
+		for name, content := range imageOf(t, s.dir) {
+			if !slices.Contains(lost, name) {
+				noErrors(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+			}
+		}
+		salvaged, err := Salvage(ctx, dir, t.TempDir())
+		noErrors(t, err, salvaged.Close())
+		testutil.Contains(t, "the damage without "+strings.Join(lost, " and "), salvaged.Damage, "the last writes are missing")
+	}
 }
 
 // frameOffsets returns the offsets of the frames in an image of s.

@@ -177,7 +177,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 		if err := l.stage.swapIn(w.conn); err != nil {
 			return err
 		}
-		if err := w.renewSalt(); err != nil {
+		if err := w.setSalt(s.journal.NewSalt()); err != nil {
 			return err
 		}
 		*next = loaded(*next, last, purged)

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc/internal/schema"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc/internal/sqlfile"
 )
 
@@ -45,16 +44,16 @@ func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
 	if _, err := checkWAL(ctx, filepath.Join(dir, dbName)); errors.Is(err, ErrCorrupt) {
 		noteLoss("SQLite's log is damaged")
 	}
-	version, err := s.readIdentity(ctx, dir)
-	if err != nil {
+	// Only a clean stop moves all of the WAL to the database. Without the lock file's watermark, nothing shows that it did.
+	unproven := absent(filepath.Join(dir, dbName+"-wal")) && absent(filepath.Join(dir, lockName))
+	if err := s.readIdentity(ctx, dir); err != nil {
 		return nil, err
 	}
 	if s.Store, err = Open(ctx, Options{Dir: dir, ClusterID: s.ClusterID, NodeID: s.NodeID, acceptLoss: noteLoss}); err != nil {
 		return nil, err
 	}
-	// Only a clean stop moves all of the journal to the database, and a partial copy doesn't show how the node stopped.
-	if _, err := os.Stat(filepath.Join(from, dbName+journalSuffix)); errors.Is(err, fs.ErrNotExist) && version >= schema.FirstWithJournal {
-		s.Damage = cmp.Or(s.Damage, "the file "+dbName+journalSuffix+" is absent, so the last writes are missing unless the node stopped cleanly")
+	if unproven {
+		s.Damage = cmp.Or(s.Damage, "the files "+dbName+"-wal and "+lockName+" are absent, so the last writes are missing unless the node stopped cleanly")
 	}
 	if note, err := os.ReadFile(filepath.Join(from, dbName+markedCorrupt)); err == nil {
 		if of, why, _ := strings.Cut(string(note), "\n"); of == s.Incarnation() {
@@ -75,7 +74,7 @@ const copyAttempts = 3
 // copyDatabase copies the database with its WAL, its journals and its watermark. If a second read finds the same bytes, the copy is
 // crash-consistent, and SQLite can recover it.
 func copyDatabase(ctx context.Context, from, to string) error {
-	if _, err := os.Stat(filepath.Join(from, dbName)); errors.Is(err, fs.ErrNotExist) {
+	if absent(filepath.Join(from, dbName)) {
 		return errNoDatabase
 	}
 	for range copyAttempts {
@@ -98,54 +97,61 @@ func readDatabase(ctx context.Context, from, to string) (map[string]uint64, erro
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		sum := crc64.New(crc64.MakeTable(crc64.ECMA))
-		var w io.Writer = sum
-		var copied *os.File
-		if to != "" {
-			var err error
-			if copied, err = os.Create(filepath.Join(to, name)); err != nil { // SQLite ignores an empty WAL or journal
-				return nil, err
-			}
-			w = io.MultiWriter(sum, copied)
-		}
-		err := copyIfThere(w, filepath.Join(from, name))
-		if copied != nil {
-			err = errors.Join(err, copied.Close())
+		sum, err := readFileInto(filepath.Join(from, name), to)
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && to != "": // an earlier attempt may have copied the file
+			err = os.RemoveAll(filepath.Join(to, name))
+		case errors.Is(err, fs.ErrNotExist):
+			err = nil
+		default:
+			sums[name] = sum
 		}
 		if err != nil {
 			return nil, err
 		}
-		sums[name] = sum.Sum64()
 	}
 	return sums, nil
 }
 
-func copyIfThere(w io.Writer, path string) error {
+// readFileInto returns the checksum of a file, and copies the file into dir unless that is empty.
+func readFileInto(path, dir string) (_ uint64, err error) {
 	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	_, err = io.Copy(w, f)
-	return err
-}
-
-// readIdentity sets the cluster and node that own the database in dir, and returns the version of its schema.
-func (s *Salvaged) readIdentity(ctx context.Context, dir string) (version int64, err error) {
-	path, err := filepath.Abs(filepath.Join(dir, dbName))
 	if err != nil {
 		return 0, err
 	}
+	defer f.Close()
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	var w io.Writer = sum
+	if dir != "" {
+		copied, createErr := os.Create(filepath.Join(dir, filepath.Base(path)))
+		if createErr != nil {
+			return 0, createErr
+		}
+		defer func() { err = errors.Join(err, copied.Close()) }()
+		w = io.MultiWriter(sum, copied)
+	}
+	_, err = io.Copy(w, f)
+	return sum.Sum64(), err
+}
+
+func absent(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// readIdentity sets the cluster and node that own the database in dir.
+func (s *Salvaged) readIdentity(ctx context.Context, dir string) error {
+	path, err := filepath.Abs(filepath.Join(dir, dbName))
+	if err != nil {
+		return err
+	}
 	db, err := sql.Open("sqlite3", sqlfile.DSN(path, true))
 	if err == nil {
-		err = db.QueryRowContext(ctx, "SELECT cluster_id, node_id, user_version FROM meta, pragma_user_version").Scan(&s.ClusterID, &s.NodeID, &version)
+		err = db.QueryRowContext(ctx, "SELECT cluster_id, node_id FROM meta").Scan(&s.ClusterID, &s.NodeID)
 		err = errors.Join(err, sqlfile.CloseDB(db))
 	}
 	if err != nil {
-		return 0, sqlfile.Wrap("read identity", err)
+		return sqlfile.Wrap("read identity", err)
 	}
-	return version, nil
+	return nil
 }

@@ -266,12 +266,13 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	recovered, err := readJournal(ctx, conn, path)
 	if errors.Is(err, journal.ErrGap) && o.acceptLoss != nil {
-		o.acceptLoss("the journal is damaged")
+		o.acceptLoss("the journal is damaged or absent")
 	} else if err != nil {
 		return err
 	}
 	if verified && version >= schema.FirstWithBlocks {
-		err := s.watermark.check(ctx, conn, recovered.Tail().Revision, hadWAL)
+		olderIsLoss := hadWAL || o.acceptLoss != nil // a salvaged copy has no registration that would show its age
+		err := s.watermark.check(ctx, conn, recovered.Tail().Revision, olderIsLoss)
 		if errors.Is(err, errLostCommits) && o.acceptLoss != nil {
 			o.acceptLoss("a file is missing or damaged")
 		} else if err != nil {
@@ -496,11 +497,8 @@ func (s *Store) Close() error {
 	s.folder.done.Wait()
 	s.dropPreload()
 	var err error
-	if s.poisoned.Load() == nil && (!s.LoggedStored() || len(s.unfolded.Load().Records) > 0) {
-		err = s.write("close", func(*writer, *durable) error { return nil })
-	}
-	if IsFull(err) { // nothing is lost: the journal keeps its records, with the logged position of the last append
-		err = nil
+	if s.poisoned.Load() == nil {
+		err = s.endJournal()
 	}
 	if s.closed.Swap(true) {
 		return nil

@@ -216,12 +216,12 @@ func TestLogOfACrashIsLengthened(t *testing.T) {
 		t.Fatal(err)
 	}
 	noErrors(t, s.fold())
-	for _, name := range []string{dbName, dbName + "-wal"} {
+	for _, name := range []string{dbName, walName, journalName} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name != dbName { // as left by a version that doesn't preallocate
+		if name == walName { // as left by a version that doesn't preallocate
 			b = bytes.TrimRight(b, "\x00")
 			b = append(b, make([]byte, (4096+24-(len(b)-32)%(4096+24))%(4096+24))...)
 		}

@@ -46,14 +46,14 @@ func readWatermark(f *os.File) watermark {
 }
 
 // provesLoss reports whether m shows that the database has lost commits. db is the watermark computed from the database
-// itself. A database with a lower start count and no WAL is not damaged: it was restored from a copy, and the node's
-// registration handles that case.
-func (m watermark) provesLoss(db watermark, hadWAL bool) bool {
+// itself. A node's database with a lower start count and no WAL is not damaged: it was restored from a copy, and the node's
+// registration handles that case. In all other cases the caller sets olderIsLoss.
+func (m watermark) provesLoss(db watermark, olderIsLoss bool) bool {
 	switch {
 	case m.incarnation != db.incarnation:
 		return false
 	case m.start != db.start:
-		return m.start > db.start && hadWAL
+		return m.start > db.start && olderIsLoss
 	}
 	return cmp.Or(cmp.Compare(m.changes, db.changes), cmp.Compare(m.tail, db.tail)) > 0
 }
@@ -70,7 +70,7 @@ var errLostCommits = fmt.Errorf("%w: its last commits are gone", ErrCorrupt)
 
 // check compares the watermark in the lock file with the database, and with the last revision of its journal. It must
 // run before the database's start count is incremented.
-func (w *watermarkFile) check(ctx context.Context, q sqlfile.Querier, journaled record.Revision, hadWAL bool) error {
+func (w *watermarkFile) check(ctx context.Context, q sqlfile.Querier, journaled record.Revision, olderIsLoss bool) error {
 	if converting, err := sqlfile.HasTable(ctx, q, schema.RestoredTable); converting || err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (w *watermarkFile) check(ctx context.Context, q sqlfile.Querier, journaled 
 	}
 	db.incarnation = sumOf(incarnation)
 	m := readWatermark(w.file)
-	if m.provesLoss(db, hadWAL) {
+	if m.provesLoss(db, olderIsLoss) {
 		return fmt.Errorf("%w: it ends at revision %d, and had reached %d", errLostCommits, db.tail, m.tail)
 	}
 	if m.incarnation == db.incarnation && m.start == db.start {

@@ -49,7 +49,7 @@ type writer struct {
 	held          heldReaders // see lockWriter
 	conn          *sql.Conn
 	blocks        *block.Writer // nil unless the last transaction was an append that succeeded
-	newSalt       *journal.Salt // set if the open transaction has called renewSalt
+	newSalt       *journal.Salt // set if the open transaction has called setSalt
 	begin, commit driver.Stmt
 	meta          driver.Stmt // selectDurable
 	update        driver.Stmt // updateDurable
@@ -77,7 +77,7 @@ func (s *Store) writeLocked(op string, fn transaction) error {
 		if err := fn(w, next); err != nil || s.journal.Begun() {
 			return err
 		}
-		return w.renewSalt()
+		return w.setSalt(s.journal.NewSalt())
 	})
 }
 

@@ -5,7 +5,6 @@ package journal
 import (
 	"encoding/binary"
 	"hash/crc32"
-	"math/rand/v2"
 
 	"github.com/klauspost/compress/s2"
 
@@ -25,9 +24,8 @@ const (
 // A Salt marks the frames that belong to a database. Frames with another salt don't exist for a reader.
 type Salt uint64
 
-// NewSalt returns a salt that no client can know, so that no value can pass for a frame. Go seeds its generator, ChaCha8,
-// from the operating system.
-func NewSalt() Salt { return Salt(rand.Uint64()) }
+// NoSalt is the salt of a database that depends on no frame.
+const NoSalt Salt = 0
 
 // A Frame holds the revisions from After+1 to Last.
 type Frame struct {

@@ -12,16 +12,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrGap means that revisions are missing before an intact frame. That frame was written only after they had been
-// synced, so no crash explains their loss.
+// ErrGap means that revisions are missing before an intact frame, or may be missing with the whole file. That frame, or the
+// database's salt, was written only after they had been synced, so no crash explains their loss.
 var ErrGap = errors.New("revisions are missing")
 
 // Read returns the frames that continue a database, in order. salt is the database's salt, and tail its last revision.
-// A missing file has no frames. With ErrGap, Read also returns the frames before the gap.
+// With ErrGap, Read also returns the frames before the gap.
 func Read(path string, salt Salt, tail record.Revision) ([]Frame, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil, fmt.Errorf("%w: the file is absent, and may have held the last writes", ErrGap)
 	}
 	if err != nil {
 		return nil, err

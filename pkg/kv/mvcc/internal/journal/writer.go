@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"unsafe"
@@ -83,10 +84,19 @@ func alignedBuffer(size, align int) []byte {
 
 func (w *Writer) padded(length int) int { return (length + w.align - 1) / w.align * w.align }
 
+// NewSalt returns a salt that no client can know, so that no value can pass for a frame. Go seeds its generator, ChaCha8,
+// from the operating system. A Writer without a file returns NoSalt, or the next start would take that file for lost.
+func (w *Writer) NewSalt() Salt {
+	if w.File == nil {
+		return NoSalt
+	}
+	return Salt(rand.Uint64())
+}
+
 // Begin gives up all frames, and marks the next ones with a new salt. The database must have stored that salt, and the
-// revisions of all frames. Until then, Append refuses every frame.
+// revisions of all frames. Until then, and after NoSalt, Append refuses every frame.
 func (w *Writer) Begin(salt Salt) {
-	w.salt, w.begun, w.ring.needed = salt, true, nil
+	w.salt, w.begun, w.ring.needed = salt, salt != NoSalt, nil
 }
 
 // Begun reports whether the Writer has a salt.
