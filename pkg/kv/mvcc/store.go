@@ -203,6 +203,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	if err := s.openFile(ctx, o); err != nil {
 		return nil, explainOpen(o.Dir, err)
 	}
+	fsutil.MakePrivate(o.Dir)
 	keepSpareRoom(s.lock)
 	s.readMarks()
 	s.published.Store(&Snapshot{tree: newTree()})
