@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/base/flags"
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -136,7 +137,7 @@ func show[T any](c *cli.Context, v T, table func(io.Writer, T) error) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(v)
 	}
-	return table(c.App.Writer, v)
+	return table(text.LineWriter(c.App.Writer), v)
 }
 
 func printPlan(out io.Writer, p compactor.Plan) error {
@@ -144,7 +145,8 @@ func printPlan(out io.Writer, p compactor.Plan) error {
 		_, err := fmt.Fprintln(out, "there is no cluster.json yet: nothing to do")
 		return err
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	aligned := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := text.LineWriter(aligned)
 	fmt.Fprintf(w, "snapshots\t%v\n", p.Snapshots)
 	fmt.Fprintf(w, "beyond the newest\t%d revisions, %d bytes of chunks, %v old\n", p.Beyond.Records, p.Beyond.Size, p.Beyond.Age.Truncate(time.Second))
 	if p.Write > 0 {
@@ -162,5 +164,5 @@ func printPlan(out io.Writer, p compactor.Plan) error {
 	for _, s := range p.Steps {
 		fmt.Fprintf(w, "%s\t%s\t%d\n", s.Action, s.Key, s.Size)
 	}
-	return w.Flush()
+	return aligned.Flush()
 }

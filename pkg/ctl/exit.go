@@ -8,6 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/base/redact"
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/monitorcmd"
@@ -24,14 +25,14 @@ const (
 	exitHasCluster   = 4 // init only: a cluster is there, and nothing was changed
 )
 
-// Message formats err for printing, with secrets redacted. args is the command line that failed.
+// Message formats err for printing, with secrets redacted and control characters escaped. args is the command line that failed.
 func Message(err error, args []string) string {
-	text := objectstore.Message(err)
+	message := objectstore.Message(err)
 	byURL := slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--bucket") }) || os.Getenv("NETSY_BUCKET") != ""
 	if byURL && errors.As(err, new(*objectstore.Error)) {
-		text = config.InBucketTerms(text)
+		message = config.InBucketTerms(message)
 	}
-	return redact.Text(flags.RedactPasswords(text, args))
+	return text.Message(redact.Text(flags.RedactPasswords(message, args)))
 }
 
 // ExitStatus returns the process exit status for a command's error.

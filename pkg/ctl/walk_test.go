@@ -132,3 +132,25 @@ func TestEveryBucketFlagRefusesABareName(t *testing.T) {
 		}
 	})
 }
+
+func TestEveryChangingCommandSaysWhatChoseItsBucket(t *testing.T) {
+	eachCommand(t, func(t *testing.T, name string, s *command.Spec) {
+		for _, flag := range []string{"yes", "dry-run", "into"} {
+			if s.ReadOnly && command.FindFlag(s.CLI().Flags, flag) != nil {
+				t.Errorf("it has --%s, so it can't be ReadOnly", flag)
+			}
+		}
+		if s.ReadOnly || s.Shared&command.Cluster == 0 || name == "rescue" { // rescue changes only --into
+			return
+		}
+		// In a bucket without a cluster, no command has a node to wait for.
+		bucket := t.TempDir()
+		t.Setenv("NETSY_BUCKET", bucket)
+		ctltest.MustRun(t, "encryption", "generate", "key")
+		for _, format := range []string{"table", "json"} {
+			if out, err := runCommand(t, name, "-o", format); strings.Count(out, "In file://"+bucket+" (from NETSY_BUCKET):\n") != 1 {
+				t.Errorf("-o %s: got %q (error: %v), want the bucket and its variable once", format, out, err)
+			}
+		}
+	})
+}

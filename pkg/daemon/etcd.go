@@ -14,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/redact"
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/daemon/internal/etcdflags"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -33,7 +34,7 @@ func MainEtcd() int {
 	defer stop()
 	err := runEtcd(ctx, os.Args[1:], os.Stdout)
 	if err != nil && !errors.As(err, new(*logged)) {
-		fmt.Fprintf(os.Stderr, "etcd (Netsy): %s\n", etcdMessage(err))
+		fmt.Fprintf(os.Stderr, "etcd (Netsy): %s\n", text.Message(etcdMessage(err)))
 	}
 	return statusOf(err)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/memory"
 	"github.com/netsy-io/netsy/pkg/base/redact"
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
@@ -74,7 +75,7 @@ func Main(p Program) int {
 	defer stop()
 	err := p.run(ctx, os.Args)
 	if err != nil && !errors.As(err, new(*logged)) {
-		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, flags.RedactPasswords(redact.Text(objectstore.Message(err)), os.Args))
+		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, text.Message(flags.RedactPasswords(redact.Text(objectstore.Message(err)), os.Args)))
 	}
 	return statusOf(err)
 }
@@ -203,7 +204,7 @@ func (p Program) validate(c *cli.Context, proc *config.Process, err error) error
 			proc.BindHealth = ""
 		}
 		o := server.Options{Settings: proc, Logger: proc.NewLogger("check", os.Stderr)}
-		out := redact.Writer(c.App.Writer)
+		out := redact.Writer(text.LineWriter(c.App.Writer))
 		if p.Check != nil {
 			return p.Check(c, o, out)
 		}

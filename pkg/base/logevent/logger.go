@@ -10,13 +10,15 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/redact"
+	"github.com/netsy-io/netsy/pkg/base/text"
 )
 
 // NewLogger returns an hclog logger with three changes:
 //
 //   - A field has the same text in JSON as in the text format. hclog's JSON has a number for a duration and {} for a
 //     store.
-//   - Every entry is one line. hclog splits a multi-line error across lines, which defeats grep.
+//   - Every entry is one line. hclog splits a multi-line error across lines, which defeats grep. Control characters
+//     are escaped in the message too, where hclog does so only in fields.
 //   - Secrets are redacted from messages and fields.
 func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil) }
 
@@ -33,7 +35,7 @@ type logger struct {
 
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	if level >= l.GetLevel() {
-		l.Logger.Log(level, l.oneLine(msg), l.plain(args)...)
+		l.Logger.Log(level, text.Printable(l.oneLine(msg)), l.plain(args)...)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -203,5 +204,15 @@ func eachPackage(t *testing.T, see func(*token.FileSet, []*ast.File, *types.Info
 			t.Fatal(err)
 		}
 		see(fset, files, info)
+	}
+}
+
+// Names from the bucket reach messages and fields of every type.
+func TestTextLogHasNoControlCharacters(t *testing.T) {
+	const name = "a\x1b[2J\u009b\r\nforged"
+	var out strings.Builder
+	NewLogger(&hclog.LoggerOptions{Output: &out}).With("with", name).Info(name, "string", name, "error", errors.New(name), "list", []string{name})
+	if line := strings.TrimSuffix(out.String(), "\n"); strings.ContainsFunc(line, unicode.IsControl) {
+		t.Errorf("got %q, want one line without control characters", line)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/netsy-io/netsy/pkg/base/text"
 )
 
 // writeTimeout bounds how long a hung manager can block a notification. A working manager's queue always has room.
@@ -48,7 +50,7 @@ func (n *Notifier) Extend(d time.Duration) error {
 
 // Status sets the line that systemctl status shows. It skips a line that equals the last one sent successfully.
 func (n *Notifier) Status(line string) error {
-	line = strings.ReplaceAll(line, "\n", " ") // the protocol uses newlines to separate its variables
+	line = text.Printable(strings.ReplaceAll(line, "\n", " ")) // the protocol uses newlines to separate its variables
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if line == n.last {

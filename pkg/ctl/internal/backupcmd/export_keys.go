@@ -32,7 +32,8 @@ If the cluster is encrypted, so is the file. Keep FILE.keyring.json with it.
 
   netsyctl export keys --bucket s3://prod/netsy --prefix /tenant-a/ --out tenant-a.netsy
   netsyctl export keys --bucket s3://prod/netsy --namespace shop --at "1h ago" --out shop.netsy`,
-		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.TempDir | command.Output,
+		ReadOnly: true,
 		Flags: slices.Concat(past.SelectionFlags(), newKeysFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
 			past.AtFlag(),
@@ -99,13 +100,13 @@ func runExportKeys(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	return command.WithTable(out, func(w io.Writer) {
-		table.Row(w, "exported:", fmt.Sprintf("%v to %s", sel, text.Printable(path)))
+		table.Row(w, "exported:", fmt.Sprintf("%v to %s", sel, path))
 		table.Row(w, "as of:", table.Point(out.At))
 		table.Row(w, "keys:", strconv.Itoa(out.Keys))
 		table.Row(w, "size:", text.Size(out.Size))
 		if out.Encrypted != "" {
 			table.Row(w, "encrypted:", out.Encrypted)
-			table.Row(w, "keyring:", text.Printable(path+target.KeyringSuffix))
+			table.Row(w, "keyring:", path+target.KeyringSuffix)
 		}
 	}), nil
 }

@@ -69,7 +69,7 @@ func runImportKeys(c *command.Call) (command.Result, error) {
 		return nil, command.WrongUse("--verbatim and --into-running-cluster can't be combined: give one")
 	}
 	return historycmd.Import(c, path, func() (*undo.State, error) {
-		fmt.Fprintf(c.Stderr, "reading %s\n", text.Printable(path))
+		fmt.Fprintf(c.Stderr, "reading %s\n", path)
 		state, err := loadKeys(c, path, sel)
 		if err != nil || state.Len() > 0 {
 			return state, err

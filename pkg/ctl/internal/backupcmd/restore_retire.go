@@ -22,21 +22,21 @@ func (r *restoreJob) buildReplacement(ctx context.Context, o restore.Options) (b
 			fmt.Sprintf("an earlier attempt has retired the source, so its revision %d was restored instead of the given time", made.Kept.Revision))
 	}
 	return builtSnapshot{made, next.Draft, func() error {
-		if err := r.confirm(r.retirementNotice(next)); err != nil {
+		if err := r.confirm(r.retirementNotice(next)...); err != nil {
 			return err
 		}
 		return next.Finish(ctx, r.into.fillOptions())
 	}}, nil
 }
 
-func (r *restoreJob) retirementNotice(next *replace.Replacement) string {
+func (r *restoreJob) retirementNotice(next *replace.Replacement) []string {
 	kept := next.Made.Kept.Revision
 	if next.Resumed {
-		return fmt.Sprintf("An earlier attempt has retired %s. This finishes its restore of revision %d.", r.source, kept)
+		return []string{fmt.Sprintf("An earlier attempt has retired %s. This finishes its restore of revision %d.", r.source, kept)}
 	}
 	notice := fmt.Sprintf("The cluster in %s will stop for good, and %s will begin with its revision %d.", r.source, r.into, kept)
 	if later := int64(next.LogEnd - kept); later > 0 {
-		return fmt.Sprintf("%s\nThat leaves out %s so far. The old bucket stays readable.", notice, text.Plural(later, "later revision"))
+		return []string{notice, fmt.Sprintf("That leaves out %s so far. The old bucket stays readable.", text.Plural(later, "later revision"))}
 	}
-	return notice + "\nThat leaves out what clients write from now on. The old bucket stays readable."
+	return []string{notice, "That leaves out what clients write from now on. The old bucket stays readable."}
 }

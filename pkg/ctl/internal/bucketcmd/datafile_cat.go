@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,7 +31,8 @@ value. Keys that aren't UTF-8 are printed in key_base64. If the file is damaged,
 damage.
 
   netsyctl bucket datafile cat --values text --prefix /registry/pods/ snapshot.netsy`,
-		Shared: command.Cluster,
+		Shared:   command.Cluster,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			KeyringFlag(),
 			command.ChoiceFlag(&cli.StringFlag{Name: "values", Usage: "base64, text, none"},
@@ -74,7 +76,7 @@ func catDataFile(c *command.Call, name string) error {
 		return err
 	}
 	defer f.Close() // opened read-only
-	w := bufio.NewWriter(c.Stdout)
+	w := bufio.NewWriter(text.Raw(c.Stdout))
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	prefix, values := []byte(c.String("prefix")), c.String("values")

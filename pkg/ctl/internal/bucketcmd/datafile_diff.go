@@ -26,7 +26,8 @@ File kind, compression, uploader and checksums are ignored.
 Exit status: 0 identical, 1 different, 2 a file is damaged or unreadable.
 
   netsyctl bucket datafile diff old.netsy new.netsy`,
-		Shared: command.Cluster | command.Output,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			KeyringFlag(),
 			command.LimitFlag(100, "how many differences to show; all are counted"),

@@ -27,9 +27,10 @@ func datafileInspectCommand() *command.Spec {
 
   netsyctl bucket datafile inspect chunk.netsy
   netsyctl bucket datafile inspect --bucket s3://prod/netsy bucket:snapshots/0000000000000000012.netsy`,
-		Shared: command.Cluster | command.Output,
-		Flags:  []cli.Flag{KeyringFlag()},
-		Run:    runDatafileInspect,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		Flags:    []cli.Flag{KeyringFlag()},
+		Run:      runDatafileInspect,
 	}
 }
 

@@ -19,11 +19,12 @@ func datafileVerifyCommand() *command.Spec {
 		Description: `Checks each file independently. To also check for gaps between files, use netsyctl bucket verify.
 
   netsyctl bucket datafile verify chunks/*.netsy`,
-		Shared:  command.Cluster | command.Output,
-		Flags:   []cli.Flag{KeyringFlag()},
-		IsCheck: true,
-		OwnArgs: true,
-		Run:     runDatafileVerify,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		Flags:    []cli.Flag{KeyringFlag()},
+		IsCheck:  true,
+		OwnArgs:  true,
+		Run:      runDatafileVerify,
 	}
 }
 

@@ -38,7 +38,8 @@ been replaced by snapshots are shown as "freed".
 
   netsyctl bucket log --bucket s3://prod/netsy --tail 10
   netsyctl bucket log --bucket /backup/bucket --from 4711 --limit 100`,
-		Shared: command.Cluster | command.Output,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.Int64Flag{Name: "from", Value: 1, Usage: "begin at this revision"},
 			&cli.IntFlag{Name: "limit", Value: defaultSlots, Usage: fmt.Sprintf("maximum number of objects, up to %d; 0 lists all", maxSlots)},

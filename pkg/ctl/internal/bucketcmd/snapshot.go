@@ -62,9 +62,10 @@ func snapshotListCommand() *command.Spec {
 		Description: `Fails if a header is damaged.
 
   netsyctl bucket snapshot list --bucket s3://prod/netsy`,
-		Shared:  command.Cluster | command.Output,
-		IsCheck: true,
-		Run:     command.InBucket(runSnapshotList),
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		IsCheck:  true,
+		Run:      command.InBucket(runSnapshotList),
 	}
 }
 
@@ -146,9 +147,8 @@ reach the bucket, by default for 5 s. If a node shows that some have not, it wri
 and exits with 1.
 
   netsyctl bucket snapshot create --bucket s3://prod/netsy`,
-		Shared:      command.Cluster | command.Nodes | command.TempDir | command.Output,
-		NamesBucket: true,
-		Run:         command.InBucket(runSnapshotCreate),
+		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
+		Run:    command.InBucket(runSnapshotCreate),
 	}
 }
 
@@ -227,7 +227,8 @@ func snapshotVerifyCommand() *command.Spec {
 
   netsyctl bucket snapshot verify --bucket s3://prod/netsy 4711
   netsyctl bucket snapshot verify --bucket s3://prod/netsy --all`,
-		Shared: command.Cluster | command.Output,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Usage: "verify all snapshots"},
 		},

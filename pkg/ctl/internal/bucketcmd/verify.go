@@ -31,7 +31,8 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 
   netsyctl bucket verify --bucket s3://prod/netsy
   netsyctl bucket verify --bucket /backup/bucket`,
-		Shared: command.Cluster | command.Output,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for a cache of up to 1 GiB, used only if the log must be read again (default: the system's)"},

@@ -104,7 +104,7 @@ func TestClusterRecover(t *testing.T) {
 
 func TestClusterRecoverJSON(t *testing.T) {
 	l := ctltest.NewLab(t)
-	out, err := l.Run("", "recover", "--accept-data-loss", "--yes", "-o", "json")
+	out, err := l.RunWithConfig(append(l.TLSFlags(), "cluster", "recover", "--accept-data-loss", "--yes", "-o", "json")...)
 	l.Must(err)
 	var got clustercmd.Loss
 	l.Must(json.Unmarshal([]byte(out), &got))

@@ -23,9 +23,8 @@ or an empty one, never an older copy. The node remains a voter. You don't need t
 that is permanently gone.
 
   netsyctl cluster forget --bucket s3://prod/netsy node-3`,
-		Shared:      command.Cluster | command.Nodes | command.Output,
-		NamesBucket: true,
-		Run:         command.InBucket(runForget),
+		Shared: command.Cluster | command.Nodes | command.Output,
+		Run:    command.InBucket(runForget),
 	}
 }
 

@@ -22,8 +22,9 @@ func membersCommand() *command.Spec {
 stays registered for a while, so the command asks each node, if it has the access that status needs.
 
   netsyctl cluster members --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Nodes | command.Output,
-		Run:    command.InBucket(runMembers),
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
+		Run:      command.InBucket(runMembers),
 	}
 }
 

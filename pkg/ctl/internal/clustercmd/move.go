@@ -84,11 +84,11 @@ func runMove(c *command.Call) (command.Result, error) {
 }
 
 func (r *moveResult) move(c *command.Call, m *backup.Mover, clusterID string) error {
-	notice := fmt.Sprintf("The cluster in %s will stop, and can continue only in %s.", r.From, r.To)
+	notice := []string{fmt.Sprintf("The cluster in %s will stop, and can continue only in %s.", r.From, r.To)}
 	if strings.HasPrefix(r.To, "file://") {
-		notice += "\nThat is a directory: nodes on other machines can't follow."
+		notice = append(notice, "That is a directory: nodes on other machines can't follow.")
 	}
-	if err := c.Confirm(clusterID, notice); err != nil {
+	if err := c.Confirm(clusterID, notice...); err != nil {
 		return err
 	}
 	moved, err := m.Move(c.Context)

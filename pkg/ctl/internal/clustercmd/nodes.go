@@ -15,8 +15,9 @@ func nodesCommand() *command.Spec {
 		Description: `With an admin certificate, also queries each node. Unregistered voters are included.
 
   netsyctl cluster nodes --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Nodes | command.Output,
-		Run:    command.InBucket(runNodes),
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
+		Run:      command.InBucket(runNodes),
 	}
 }
 

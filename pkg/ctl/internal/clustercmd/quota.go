@@ -37,6 +37,7 @@ the role may write.
 				Usage:       "list the roles that have a quota, and their usage",
 				Description: "  netsyctl cluster quota list --bucket s3://prod/netsy",
 				Shared:      command.Cluster | command.Nodes | command.Output,
+				ReadOnly:    true,
 				Run:         runQuotaList,
 			},
 			{
@@ -54,8 +55,7 @@ exceed --writes are delayed. An omitted flag leaves its limit unchanged, and 0 r
 					&cli.Int64Flag{Name: "writes", Usage: "maximum writes per second, across all of the role's users",
 						Action: command.Between[int64]("writes", 0, maxQuotaMB)},
 				},
-				NamesBucket: true,
-				Run:         runQuotaSet,
+				Run: runQuotaSet,
 			},
 		},
 	}

@@ -52,8 +52,7 @@ cluster continue without their writes.
 			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied, rolled back or damaged, provided that no data is lost"},
 			&cli.StringFlag{Name: "move-strays", Usage: "move foreign objects from the bucket into this local `DIRECTORY`"},
 		},
-		NamesBucket: true,
-		Run:         command.InBucket(runRecover),
+		Run: command.InBucket(runRecover),
 	}
 }
 
@@ -170,7 +169,8 @@ func giveUpVoters(c *command.Call, b *command.Bucket, found []findings.Finding) 
 	}
 	result.Recovered, result.Epoch = true, done.Epoch
 	return command.WithTable(result, func(w io.Writer) {
-		fmt.Fprintf(w, "\nDone: epoch %d begins in %s. The elector now chooses a Primary, once all healthy nodes that answered do so again;\nkeep them up until it has.\n", done.Epoch, b.Store)
+		fmt.Fprintf(w, "\nDone: epoch %d begins in %s. The elector now chooses a Primary, once all healthy nodes that answered do so again;\n", done.Epoch, b.Store)
+		fmt.Fprintln(w, "keep them up until it has.")
 	}), nil
 }
 

@@ -17,8 +17,9 @@ func showCommand() *command.Spec {
 		Description: `Reads only the bucket. To also query the nodes, use netsyctl status.
 
   netsyctl cluster show --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Output,
-		Run:    command.InBucket(runShow),
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		Run:      command.InBucket(runShow),
 	}
 }
 

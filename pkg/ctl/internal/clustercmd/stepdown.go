@@ -35,10 +35,9 @@ a different node in a tie. Writes pause, usually for well under a second, and wa
 changes if no other node can take over within 5 s, as during an outage of the bucket.
 
   netsyctl cluster step-down --bucket s3://prod/netsy`,
-		Shared:      command.Cluster | command.Nodes | command.Output,
-		Flags:       handOverFlags(),
-		NamesBucket: true,
-		Run:         command.InBucket(runHandOver),
+		Shared: command.Cluster | command.Nodes | command.Output,
+		Flags:  handOverFlags(),
+		Run:    command.InBucket(runHandOver),
 	}
 }
 
@@ -51,10 +50,9 @@ func transferCommand() *command.Spec {
 node is elected. Nothing changes unless NODE is a healthy voter that has caught up.
 
   netsyctl cluster transfer --bucket s3://prod/netsy node-2`,
-		Shared:      command.Cluster | command.Nodes | command.Output,
-		Flags:       handOverFlags(),
-		NamesBucket: true,
-		Run:         command.InBucket(runHandOver),
+		Shared: command.Cluster | command.Nodes | command.Output,
+		Flags:  handOverFlags(),
+		Run:    command.InBucket(runHandOver),
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // moveStrays implements cluster recover --move-strays.
 func moveStrays(c *command.Call, b *command.Bucket, keys []string, dir string) (command.Result, error) {
 	if len(keys) > 0 {
-		notice := fmt.Sprintf("These objects will be moved from the bucket into %s: %q", text.Printable(dir), keys)
+		notice := fmt.Sprintf("These objects will be moved from the bucket into %s: %q", dir, keys)
 		if err := c.Confirm(b.ClusterID, notice); err != nil {
 			return nil, err
 		}

@@ -22,9 +22,8 @@ bucket. Stop all nodes and electors, and run this command. For "ca", restart the
 For "bucket", restart them with --bucket and without those variables.
 
   netsyctl cluster trust --bucket s3://name/prefix ca`,
-		Shared:      command.Cluster | command.Output,
-		NamesBucket: true,
-		Run:         runTrust,
+		Shared: command.Cluster | command.Output,
+		Run:    runTrust,
 	}
 }
 

@@ -28,14 +28,13 @@ type Call struct {
 	Values
 
 	Stdin          io.Reader
-	Stdout, Stderr io.Writer
+	Stdout, Stderr io.Writer // each is a text.LineWriter
 	Progress       *Progress
 
 	Target *target.Target
 	Advice advice.Target // formats a suggested command for the same cluster, once its bucket is open
 
-	nameBucket bool     // the next table begins with the bucket's name
-	warnings   []string // see WarnLast
+	warnings []string // see WarnLast
 
 	configuredEtcd bool // EtcdConfig was called; see blameVariables
 }
@@ -60,7 +59,8 @@ func WithTyped(ctx context.Context, values map[string]string) context.Context {
 	return context.WithValue(ctx, typedKey{}, values)
 }
 
-func newCall(line *cli.Context) *Call {
+func newCall(line *cli.Context, readOnly bool) *Call {
+	stderr := text.LineWriter(line.App.ErrWriter)
 	c := &Call{
 		Context:  line.Context,
 		App:      line.App,
@@ -68,19 +68,22 @@ func newCall(line *cli.Context) *Call {
 		Args:     line.Args().Slice(),
 		Values:   line,
 		Stdin:    line.App.Reader,
-		Stdout:   line.App.Writer,
-		Stderr:   line.App.ErrWriter,
-		Progress: &Progress{w: line.App.ErrWriter, last: time.Now()},
-		Target:   resolveTarget(line),
+		Stdout:   text.LineWriter(line.App.Writer),
+		Stderr:   stderr,
+		Progress: &Progress{w: stderr, last: time.Now()},
+		Target:   resolveTarget(line, stderr, readOnly),
 	}
 	c.Advice = c.targetFlags
 	return c
 }
 
-func resolveTarget(line *cli.Context) *target.Target {
+func resolveTarget(line *cli.Context, stderr io.Writer, readOnly bool) *target.Target {
 	in := target.Input{
 		Variables: map[string]string{},
-		Warn:      func(err error) { fmt.Fprintln(line.App.ErrWriter, "netsyctl:", err) },
+		Warn:      func(err error) { fmt.Fprintln(stderr, "netsyctl:", err) },
+	}
+	if !readOnly {
+		in.Opened = func(t *target.Target) { fmt.Fprintf(stderr, "In %s:\n", t) }
 	}
 	in.Typed, _ = line.Context.Value(typedKey{}).(map[string]string)
 	for _, f := range line.Command.Flags {
@@ -125,8 +128,8 @@ func (c *Call) Confirm(clusterID string, notice ...string) error {
 	for _, line := range notice {
 		fmt.Fprintln(c.Stderr, line)
 	}
-	name, bucket := c.Target.Name(), text.Printable(c.Target.String())
-	return c.Ask(fmt.Sprintf("Type the cluster's name, %s, to change %s", text.Printable(name), bucket), name, clusterID)
+	name := c.Target.Name()
+	return c.Ask(fmt.Sprintf("Type the cluster's name, %s, to change %s", name, c.Target), name, clusterID)
 }
 
 // Ask fails unless the user types one of the answers, or --yes is set.

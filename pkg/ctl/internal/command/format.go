@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/mattn/go-isatty"
+
+	"github.com/netsy-io/netsy/pkg/base/text"
 )
 
 // Values of the --output flag.
@@ -18,7 +20,7 @@ const (
 
 // WriteJSON writes v as an indented document.
 func WriteJSON(w io.Writer, v any) error {
-	e := json.NewEncoder(w)
+	e := json.NewEncoder(text.Raw(w))
 	e.SetIndent("", "  ")
 	return e.Encode(v)
 }
@@ -34,6 +36,9 @@ func TextOrBytes(b []byte) (*string, []byte) {
 
 // IsTerminal reports whether a reader or a writer is a terminal.
 func IsTerminal(stream any) bool {
+	if w, ok := stream.(io.Writer); ok {
+		stream = text.Raw(w)
+	}
 	f, ok := stream.(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
 )
 
@@ -45,10 +44,6 @@ func (c *Call) Fprint(w io.Writer, r Result) error {
 	case FormatYAML:
 		return WriteYAML(w, r)
 	}
-	if c.nameBucket {
-		fmt.Fprintf(w, "In %s:\n", text.Printable(c.Target.String()))
-		c.nameBucket = false
-	}
 	return table.Write(w, r.Table)
 }
 
@@ -61,6 +56,6 @@ func (c *Call) WarnLast(warnings []string) {
 
 func (c *Call) printWarnings() {
 	for _, warning := range c.warnings {
-		fmt.Fprintln(c.Stderr, "warning:", text.Printable(warning))
+		fmt.Fprintln(c.Stderr, "warning:", warning)
 	}
 }

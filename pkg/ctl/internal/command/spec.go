@@ -33,9 +33,9 @@ type Spec struct {
 	// IsCheck marks a command whose failure means that it found a problem. An error without a
 	// result is then inconclusive.
 	IsCheck bool
-	// NamesBucket begins a table with the bucket and with what selected it, so that a change to
-	// the wrong cluster is noticed.
-	NamesBucket bool
+	// ReadOnly marks a command that changes no bucket. Every other command prints the bucket, and what selected it,
+	// as soon as it has opened it, so that a change to the wrong cluster is noticed.
+	ReadOnly bool
 
 	Run         Run
 	Subcommands []*Spec
@@ -82,9 +82,8 @@ func (s *Spec) CLI() *cli.Command {
 }
 
 func (s *Spec) action(line *cli.Context) error {
-	c := newCall(line)
+	c := newCall(line, s.ReadOnly)
 	defer c.Target.Close(c.Context)
-	c.nameBucket = s.NamesBucket
 	if err := s.checkArgs(c); err != nil {
 		return err
 	}

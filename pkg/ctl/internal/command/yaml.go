@@ -12,6 +12,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/netsy-io/netsy/pkg/base/text"
 )
 
 // WriteYAML writes v's JSON encoding as YAML, preserving field order and numeric precision.
@@ -20,7 +22,7 @@ func WriteYAML(w io.Writer, v any) error {
 	if err != nil {
 		return err
 	}
-	c := yamlConverter{in: json.NewDecoder(bytes.NewReader(b)), out: bufio.NewWriter(w)}
+	c := yamlConverter{in: json.NewDecoder(bytes.NewReader(b)), out: bufio.NewWriter(text.Raw(w))}
 	c.in.UseNumber()
 	if err := errors.Join(c.document(), c.out.Flush()); err != nil {
 		return fmt.Errorf("writing YAML: %w", err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 )
@@ -21,11 +22,11 @@ func explainCommand() *command.Spec {
 
 func runExplain(c *command.Call) (command.Result, error) {
 	name := c.Arg()
-	text, ok := config.Explain(name)
+	explanation, ok := config.Explain(name)
 	if !ok {
-		return nil, fmt.Errorf("there is no setting %q; %s", name, cmp.Or(text, "netsyctl config explain lists them all"))
+		return nil, fmt.Errorf("there is no setting %q; %s", name, cmp.Or(explanation, "netsyctl config explain lists them all"))
 	}
-	_, err := fmt.Fprint(c.Stdout, text)
+	_, err := fmt.Fprint(text.Raw(c.Stdout), explanation)
 	return nil, err
 }
 
@@ -41,7 +42,7 @@ func sampleCommand() *command.Spec {
 }
 
 func runSample(c *command.Call) (command.Result, error) {
-	_, err := fmt.Fprint(c.Stdout, config.Sample())
+	_, err := fmt.Fprint(text.Raw(c.Stdout), config.Sample())
 	return nil, err
 }
 
@@ -61,6 +62,6 @@ func runSchema(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.Stdout.Write(b)
+	_, err = text.Raw(c.Stdout).Write(b)
 	return nil, err
 }

@@ -45,11 +45,10 @@ another value; on a terminal it then asks, too. Sizes and durations can have uni
 
   netsyctl config set --bucket s3://name/prefix snapshot.restore_window=30d snapshot.keep_daily=90
   netsyctl config set --bucket s3://name/prefix quota_mb 8GiB`,
-		Shared:      command.Cluster | command.Nodes | command.Yes | command.Output,
-		Flags:       configChangeFlags(),
-		OwnArgs:     true,
-		NamesBucket: true,
-		Run:         runSet,
+		Shared:  command.Cluster | command.Nodes | command.Yes | command.Output,
+		Flags:   configChangeFlags(),
+		OwnArgs: true,
+		Run:     runSet,
 	}
 }
 
@@ -70,11 +69,10 @@ func unsetCommand() *command.Spec {
 still in the cluster files is recorded again. Otherwise it works like netsyctl config set.
 
   netsyctl config unset --bucket s3://name/prefix quota_mb`,
-		Shared:      command.Cluster | command.Nodes | command.Yes | command.Output,
-		Flags:       configChangeFlags(),
-		OwnArgs:     true,
-		NamesBucket: true,
-		Run:         runUnset,
+		Shared:  command.Cluster | command.Nodes | command.Yes | command.Output,
+		Flags:   configChangeFlags(),
+		OwnArgs: true,
+		Run:     runUnset,
 	}
 }
 
@@ -181,7 +179,7 @@ func changeSettings(c *command.Call, values map[string]policy.Value) (command.Re
 	change.Stores = historyAdded(c.Context, b, before, after)
 	warnings := facts.warnings(before, after, values)
 	for _, line := range warnings {
-		fmt.Fprintln(c.Stderr, "warning:", text.Printable(line))
+		fmt.Fprintln(c.Stderr, "warning:", line)
 	}
 	doc.Record = after
 	if !c.Bool("dry-run") {
@@ -278,7 +276,9 @@ func describeOutlook(o compactor.Outlook) string {
 func (s *settingsChange) Table(w io.Writer) {
 	s.ShownSettings.Table(w)
 	if s.Stores != "" {
-		fmt.Fprintf(w, "\n%s\n", s.Stores)
+		for line := range strings.Lines("\n" + s.Stores + "\n") {
+			fmt.Fprint(w, line)
+		}
 	}
 	if s.Result == command.DryRun {
 		fmt.Fprintln(w)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
-	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
@@ -30,8 +29,9 @@ last column names each process that has another value. It only reads the bucket.
 
   netsyctl config show --bucket s3://name/prefix
   netsyctl config show --bucket s3://name/prefix snapshot`,
-		Shared: command.Cluster | command.Output,
-		Run:    runShow,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		Run:      runShow,
 	}
 }
 
@@ -143,7 +143,7 @@ func (s *ShownSettings) Table(w io.Writer) {
 		if len(others) == 0 {
 			others = []string{"-"}
 		}
-		table.Row(w, x.Setting, text.Printable(withDays(x.Value)), text.Printable(from), text.Printable(strings.Join(others, "; ")))
+		table.Row(w, x.Setting, withDays(x.Value), from, strings.Join(others, "; "))
 	}
 	for _, warning := range s.Warnings {
 		fmt.Fprintln(w, "\nwarning:", warning)

@@ -44,9 +44,10 @@ func runGenerate(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	return command.WithTable(map[string]string{"key": key.ID(), "file": path}, func(w io.Writer) {
-		fmt.Fprintf(w, "wrote %s\n\nNext: keep a copy away from the cluster, because the data can't be read without it. "+
+		fmt.Fprintf(w, "wrote %s\n\n", key)
+		fmt.Fprintf(w, "Next: keep a copy away from the cluster, because the data can't be read without it. "+
 			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run %s.\n",
-			key, advice.Netsyctl("encryption", "add"))
+			advice.Netsyctl("encryption", "add"))
 	}), nil
 }
 
@@ -78,8 +79,7 @@ its key.
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "recovery", Usage: "FILE is a recovery key, to be kept offline; it is generated if it doesn't exist"},
 		},
-		NamesBucket: true,
-		Run:         runAdd,
+		Run: runAdd,
 	}
 }
 
@@ -151,8 +151,7 @@ rotation.
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "no-wait", Usage: "add the key and return; the nodes finish the rotation"},
 		},
-		NamesBucket: true,
-		Run:         runRotate,
+		Run: runRotate,
 	}
 }
 
@@ -202,8 +201,7 @@ revision.
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: ignoreCopyFlag, Usage: "retire a leaked master key although the second bucket may open only with that key"},
 		},
-		NamesBucket: true,
-		Run:         runRetire,
+		Run: runRetire,
 	}
 }
 

@@ -17,9 +17,8 @@ starts, irreversibly, once every process has the key. You don't need this comman
 nodes under their existing names.
 
   netsyctl encryption enable --bucket s3://name/prefix --encryption-key master.key`,
-		Shared:      command.Cluster | command.Output,
-		NamesBucket: true,
-		Run:         inActiveBucket(runEnable),
+		Shared: command.Cluster | command.Output,
+		Run:    inActiveBucket(runEnable),
 	}
 }
 
@@ -48,9 +47,8 @@ key is needed. The command fails if any file is encrypted or a process is runnin
 credentials must allow deleting keyring.json and the locks in leader/.
 
   netsyctl encryption cancel --bucket s3://name/prefix`,
-		Shared:      command.Cluster | command.Output,
-		NamesBucket: true,
-		Run:         inActiveBucket(runCancel),
+		Shared: command.Cluster | command.Output,
+		Run:    inActiveBucket(runCancel),
 	}
 }
 

@@ -42,9 +42,9 @@ is authentic.
 
   netsyctl encryption list --bucket s3://name/prefix
   netsyctl encryption list --context prod --encryption-key recovery.key`,
-		Shared:      command.Cluster | command.Output,
-		NamesBucket: true,
-		Run:         command.InBucket(runList),
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
+		Run:      command.InBucket(runList),
 	}
 }
 

@@ -1,7 +1,6 @@
 package encryptioncmd_test
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,7 +70,7 @@ func TestKeysCommands(t *testing.T) {
 	says(line(recovery, "retire", dataID), ctltest.ExitFailed, "encrypts new files")
 
 	var rotated encryptioncmd.KeysOutput
-	check(json.Unmarshal([]byte(ctltest.MustRun(t, line(recovery, "rotate", "-o", "json")...)), &rotated))
+	check(ctltest.RunJSON(t, &rotated, line(recovery, "rotate", "-o", "json")...))
 	if active := rotated.Status.Key(keyring.KeyActive); active.ID.String() != rotated.Key || rotated.Key == dataID || active.Exposed {
 		t.Fatalf("after the rotation, the keyring is %+v, want the new key active and not exposed", rotated.Status)
 	}

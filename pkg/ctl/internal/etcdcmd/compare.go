@@ -40,7 +40,8 @@ Exits with 0 if the two are equal, 1 if they or etcd's members differ, and 2 if 
 
   netsyctl compare --endpoints http://old:2379 --bucket s3://prod/netsy
   netsyctl compare --endpoints http://old:2379 --revision 4711 --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.TempDir | command.Output,
+		ReadOnly: true,
 		Flags: slices.Concat(command.EtcdFlags(command.EndpointsUsage), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "compare at this revision", DefaultText: "the latest of each side",
 				Action: command.AtLeast[int64]("revision", 1)},
@@ -129,7 +130,7 @@ func (r *compareResult) Table(w io.Writer) {
 	if shown, more := table.Limited(r.Differences, r.limit); len(shown) > 0 {
 		table.Row(w, "FIELD", "ETCD", "BUCKET", "KEY OR LEASE")
 		for _, d := range shown {
-			table.Row(w, d.Field, d.Etcd, d.Bucket, text.Printable(d.Subject()))
+			table.Row(w, d.Field, d.Etcd, d.Bucket, d.Subject())
 		}
 		table.More(w, more)
 		fmt.Fprintln(w)

@@ -132,7 +132,9 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (_ *cutoverResult, err error) 
 		return nil, err
 	}
 	cmd.operator.outliveTerminal()
-	cmd.Progress.Step("\nCtrl-C aborts. If this command is killed, run it again, or free etcd with%s", cmd.abortCommand())
+	endOfSentence, abort, _ := strings.Cut(cmd.abortCommand(), "\n")
+	cmd.Progress.Step("\nCtrl-C aborts. If this command is killed, run it again, or free etcd with%s", endOfSentence)
+	cmd.Progress.Step("%s", abort)
 	cmd.cutover.Importer = importer
 	if err := cmd.cutover.Run(cmd.Context, cmd.plan); err != nil {
 		return nil, err

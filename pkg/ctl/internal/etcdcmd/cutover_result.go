@@ -108,7 +108,7 @@ func (r *cutoverResult) Table(w io.Writer) {
 		if m.Error != "" {
 			line = fmt.Sprintf("%s is not reached, so you must confirm its stop: %s", m.Name, m.Error)
 		}
-		table.Row(w, "member:", text.Printable(line))
+		table.Row(w, "member:", line)
 	}
 	for _, s := range r.Standby {
 		table.Row(w, "standby:", s.String())

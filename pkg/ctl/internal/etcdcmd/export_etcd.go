@@ -36,7 +36,8 @@ make etcd's revisions jump far above any that clients have seen, so they list ag
 for the full procedure.
 
   netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.TempDir | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
 			&cli.StringFlag{Name: "initial-cluster", Usage: "for the printed commands: etcd's members, as `NAME=PEER_URL,...` (default: those that the bucket records)"},

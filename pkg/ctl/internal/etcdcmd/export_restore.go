@@ -129,7 +129,7 @@ func (r *EtcdRestore) write(w io.Writer) {
 		if c.Member == "" {
 			fmt.Fprintln(w, "\nOn each member, with the values of etcd's own flags (or export with --initial-cluster):")
 		} else {
-			fmt.Fprintf(w, "\nOn %s:\n", text.Printable(c.Member))
+			fmt.Fprintf(w, "\nOn %s:\n", c.Member)
 		}
 		fmt.Fprintln(w, "  "+c.Command)
 	}

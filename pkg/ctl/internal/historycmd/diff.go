@@ -29,7 +29,8 @@ only counts Kubernetes Events, unless they are selected, as with --prefix /regis
 
   netsyctl diff --bucket s3://prod/netsy --since "10m ago"
   netsyctl diff --bucket s3://prod/netsy --since before-upgrade --namespace shop`,
-		Shared: command.Cluster | command.Nodes | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
 		Flags: append(past.SelectionFlags(),
 			showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
@@ -133,10 +134,10 @@ func (o *changesOutput) write(w io.Writer, limit int) {
 		} else if d.Change == query.Fleeting {
 			size = "-"
 		}
-		table.Row(w, string(d.Change), revision, table.When(d.Point()), size, table.OrDash(text.Printable(d.Writer)),
-			table.OrDash(text.Printable(d.Kind)), table.OrDash(text.Printable(d.Namespace)), text.Printable(d.Key))
+		table.Row(w, string(d.Change), revision, table.When(d.Point()), size, table.OrDash(d.Writer),
+			table.OrDash(d.Kind), table.OrDash(d.Namespace), d.Key)
 		for _, line := range fieldLines(d.Fields) {
-			table.Row(w, "", "", "", "", table.OrDash(text.Printable(line.writer)), "", "", "  "+line.change)
+			table.Row(w, "", "", "", "", table.OrDash(line.writer), "", "", "  "+line.change)
 		}
 	}
 	table.More(w, more)

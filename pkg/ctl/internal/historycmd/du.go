@@ -28,7 +28,8 @@ Kubernetes field managers that wrote them. Works even when all nodes are down.
 
   netsyctl du --bucket s3://prod/netsy
   netsyctl du --bucket s3://prod/netsy --since "12h ago" --prefix /registry/ --depth 1`,
-		Shared: command.Cluster | command.Nodes | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
 		Flags: append(past.SelectionFlags(),
 			&cli.StringFlag{Name: "since", Usage: "count history from this point in time: " + replay.MomentForms},
 			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by",
@@ -83,19 +84,19 @@ func (o *duOutput) Table(w io.Writer) {
 	}
 	heading := func(rows int, title string) {
 		if rows > 0 {
-			table.Row(w, "\nKEYS", "LIVE", "OLD VERSIONS", "HISTORY", title)
+			table.Heading(w, "KEYS", "LIVE", "OLD VERSIONS", "HISTORY", title)
 		}
 	}
 	groups := func(title string, all []query.Group) {
 		heading(len(all), title)
 		for _, g := range all {
-			usageRow(g.Usage, cmp.Or(text.Printable(g.Name), "(none)"))
+			usageRow(g.Usage, cmp.Or(g.Name, "(none)"))
 		}
 	}
 	keys := func(title string, all []query.KeyUsage) {
 		heading(len(all), title)
 		for _, k := range all {
-			usageRow(k.Usage, text.Printable(k.Key))
+			usageRow(k.Usage, k.Key)
 		}
 	}
 	groups("PREFIX", o.Prefixes)
@@ -104,13 +105,13 @@ func (o *duOutput) Table(w io.Writer) {
 	keys("LARGEST KEYS", o.Largest)
 	keys("KEYS WITH THE MOST HISTORY", o.MostHistory)
 	if len(o.MostWritten) > 0 {
-		table.Row(w, "\nWRITES", "WRITTEN", "WRITTEN BY", "MOST WRITTEN KEYS")
+		table.Heading(w, "WRITES", "WRITTEN", "WRITTEN BY", "MOST WRITTEN KEYS")
 	}
 	for _, k := range o.MostWritten {
 		var writers []string
 		for _, by := range k.Writers {
-			writers = append(writers, fmt.Sprintf("%s %d", cmp.Or(text.Printable(by.Writer), "unknown"), by.Writes))
+			writers = append(writers, fmt.Sprintf("%s %d", cmp.Or(by.Writer, "unknown"), by.Writes))
 		}
-		table.Row(w, table.Int(k.Writes), text.Size(k.Bytes), table.OrDash(strings.Join(writers, ", ")), text.Printable(k.Key))
+		table.Row(w, table.Int(k.Writes), text.Size(k.Bytes), table.OrDash(strings.Join(writers, ", ")), k.Key)
 	}
 }

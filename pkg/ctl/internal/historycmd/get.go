@@ -32,7 +32,8 @@ ready for kubectl apply.
 
   netsyctl get --bucket s3://prod/netsy --at "10m ago" --manifest deployment/web -n shop > web.yaml
   netsyctl get --bucket s3://prod/netsy --at 4711 --raw /app/config > config.old`,
-		Shared: command.Cluster | command.Nodes | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			past.AtFlag(),
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
@@ -81,7 +82,7 @@ func runGet(c *command.Call) (command.Result, error) {
 	case out.Hidden && (c.Bool("raw") || c.Bool("manifest")):
 		return nil, fmt.Errorf("%q is a Secret: add --show-secrets to print it", out.Key)
 	case c.Bool("raw"):
-		_, err := c.Stdout.Write(out.Value)
+		_, err := text.Raw(c.Stdout).Write(out.Value)
 		return nil, err
 	case c.Bool("manifest"):
 		return nil, out.printManifest(c)
@@ -103,14 +104,14 @@ func (o *getOutput) printManifest(c *command.Call) error {
 }
 
 func (o *getOutput) Table(w io.Writer) {
-	table.Row(w, "key:", text.Printable(o.Key))
+	table.Row(w, "key:", o.Key)
 	if o.Kind != "" {
 		table.Row(w, "object:", objectText(o.Name))
 	}
 	table.Row(w, "as of:", table.Point(o.At))
 	table.Row(w, "written in:", table.Point(o.Point()))
-	table.Optional(w, "written by:", text.Printable(o.Writer))
-	table.Optional(w, "uid:", text.Printable(o.UID))
+	table.Optional(w, "written by:", o.Writer)
+	table.Optional(w, "uid:", o.UID)
 	if o.Deleting {
 		table.Row(w, "state:", "its deletion has begun")
 	}
@@ -123,7 +124,7 @@ func (o *getOutput) Table(w io.Writer) {
 		table.Row(w, "value:", o.preview())
 	case len(o.Data) > 0:
 		for _, name := range slices.Sorted(maps.Keys(o.Data)) {
-			valueRows(w, "data "+text.Printable(name)+":", o.Data[name])
+			valueRows(w, "data "+name+":", o.Data[name])
 		}
 	case o.Encoding == kube.Protobuf && o.Object == nil:
 		table.Row(w, "value:", "(protobuf of a kind that netsyctl doesn't know; --raw prints it)")
@@ -139,7 +140,7 @@ func (o *getOutput) Table(w io.Writer) {
 // valueRows writes every line of a value in the second column, so that no line can be mistaken for a table row.
 func valueRows(w io.Writer, label, value string) {
 	for line := range strings.SplitSeq(strings.TrimSuffix(value, "\n"), "\n") {
-		table.Row(w, label, text.Printable(line))
+		table.Row(w, label, line)
 		label = ""
 	}
 }

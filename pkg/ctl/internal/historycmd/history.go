@@ -31,7 +31,8 @@ up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 
   netsyctl history --bucket s3://prod/netsy /app/config
   netsyctl history --bucket s3://prod/netsy deployment/web -n shop`,
-		Shared: command.Cluster | command.Nodes | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			objectNamespaceFlag(),
 			command.LimitFlag(10_000, "list only this many of the newest changes; 0 lists all"),
@@ -60,8 +61,10 @@ func runHistory(c *command.Call) (command.Result, error) {
 	}
 	out := historyOutput{Name: h.Name, Changes: []versionRow{}, Omitted: h.Omitted, Covered: covered.Segments}
 	since := covered.Segments[len(covered.Segments)-1].First.Revision
-	out.noTrace = fmt.Sprintf("The bucket has no trace of the key %s%s.\nTo list the keys that have changed: %s",
-		text.Printable(h.Key), sel.OrObject(), c.Advice.Netsyctl("diff", "--since", fmt.Sprint(since)))
+	out.noTrace = []string{
+		fmt.Sprintf("The bucket has no trace of the key %s%s.", h.Key, sel.OrObject()),
+		"To list the keys that have changed: " + c.Advice.Netsyctl("diff", "--since", fmt.Sprint(since)),
+	}
 	for _, v := range h.Versions {
 		out.Changes = append(out.Changes, versionRowOf(v, c.Bool("show-secrets")))
 	}
@@ -81,7 +84,7 @@ type historyOutput struct {
 	Covered  []replay.Segment `json:"covered"` // ranges for which the bucket has every change
 	Warnings []string         `json:"warnings,omitempty"`
 
-	noTrace string // what to say if there are no changes
+	noTrace []string // the lines to print if there are no changes
 }
 
 // versionRow describes one version of a key. It includes the value unless the value is hidden.
@@ -141,7 +144,9 @@ func (o *historyOutput) Table(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
 	}
 	if len(o.Changes) == 0 {
-		fmt.Fprintln(w, o.noTrace)
+		for _, line := range o.noTrace {
+			fmt.Fprintln(w, line)
+		}
 	} else {
 		table.Row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
 	}
@@ -160,7 +165,7 @@ func (o *historyOutput) Table(w io.Writer) {
 		if len(lines) == 0 {
 			lines = []fieldLine{{change: r.preview()}}
 		}
-		table.Row(w, revision, table.When(r.Point()), change, size, table.OrDash(text.Printable(r.Writer)), lines[0].change)
+		table.Row(w, revision, table.When(r.Point()), change, size, table.OrDash(r.Writer), lines[0].change)
 		for _, line := range lines[1:] {
 			table.Row(w, "", "", "", "", "", line.change)
 		}

@@ -55,8 +55,7 @@ from a node, or else waited for.
 			&cli.StringFlag{Name: "expires-in", Value: "30d", Usage: "how long the pin is kept, such as 12h or 90d"},
 			command.TempDirFlag("three copies of the data"),
 		},
-		NamesBucket: true,
-		Run:         runPinAdd,
+		Run: runPinAdd,
 	}
 }
 
@@ -182,6 +181,7 @@ func pinListCommand() *command.Spec {
 		Usage:       "list the pins",
 		Description: `  netsyctl pin list --bucket s3://prod/netsy`,
 		Shared:      command.Cluster | command.Output,
+		ReadOnly:    true,
 		Run:         command.InBucket(runPinList),
 	}
 }
@@ -202,7 +202,6 @@ func pinRemoveCommand() *command.Spec {
 		ArgsUsage:   "NAME",
 		Description: `  netsyctl pin remove --bucket s3://prod/netsy before-upgrade`,
 		Shared:      command.Cluster | command.Output,
-		NamesBucket: true,
 		Run:         runPinRemove,
 	}
 }

@@ -161,7 +161,7 @@ func prepareListing(c *command.Call, b *command.Bucket, doc registry.Cutover) er
 		_, err = awaitLatest(c, b, etcd)
 	}
 	if err != nil {
-		fmt.Fprintln(c.Stderr, "warning: the latest deletions may be missing:", text.Printable(err.Error()))
+		fmt.Fprintln(c.Stderr, "warning: the latest deletions may be missing:", err.Error())
 	}
 	return nil
 }

@@ -57,8 +57,9 @@ func listDeletions(c *command.Call, p *past.Reader) (command.Result, error) {
 		if more := len(l.Deletions) - len(shown); more > 0 {
 			fmt.Fprintf(w, "and %d more that are older and smaller (see --limit)\n", more)
 		}
-		fmt.Fprintf(w, "\n%s since %v (see --since). Not listed: %s, such as Events, Leases and replaced Pods.\nNothing was changed.\n",
+		fmt.Fprintf(w, "\n%s since %v (see --since). Not listed: %s, such as Events, Leases and replaced Pods.\n",
 			text.Plural(len(l.Deletions), "deletion"), l.Since, text.Plural(l.Routine, "routine removal"))
+		fmt.Fprintln(w, "Nothing was changed.")
 	}), nil
 }
 

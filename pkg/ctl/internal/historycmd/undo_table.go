@@ -23,29 +23,30 @@ func (o *planOutput) title() string {
 	case o.To != nil:
 		return fmt.Sprintf("bring %v back to %s", o.Selection(), table.Point(*o.To))
 	case o.File != "" && o.Selection() != query.Selection{}:
-		return fmt.Sprintf("import %v from %s", o.Selection(), text.Printable(o.File))
+		return fmt.Sprintf("import %v from %s", o.Selection(), o.File)
 	case o.File != "":
-		return "import " + text.Printable(o.File)
+		return "import " + o.File
 	}
 	return "take back the writes of an undo or an import"
 }
 
 func (o *planOutput) planTable(w io.Writer, limit int) {
-	cluster := text.Printable(o.Bucket)
+	cluster := o.Bucket
 	if o.Etcd != nil {
 		cluster = etcdName(o.Etcd)
 	}
-	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), cluster)
+	fmt.Fprintf(w, "Plan: %s.\n", o.title())
+	fmt.Fprintf(w, "Cluster: %s\n", cluster)
 	steps, more := table.Limited(o.Steps, limit)
 	if len(steps) > 0 {
-		table.Row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
+		table.Heading(w, "ACTION", "FROM REVISION", "SIZE", "KEY")
 	}
 	for _, s := range steps {
 		from, size := "-", "-"
 		if s.Action != undo.Delete {
 			from, size = table.Int(s.From), text.Size(s.Size)
 		}
-		table.Row(w, string(s.Action), from, size, text.Printable(s.Key))
+		table.Row(w, string(s.Action), from, size, s.Key)
 	}
 	table.More(w, more)
 	counts := o.actions()
@@ -86,7 +87,7 @@ func (o *planOutput) warningLines(w io.Writer, limit int) {
 	}
 	warnings, more := table.Limited(o.Warnings, limit)
 	for _, warning := range warnings {
-		fmt.Fprintln(w, "warning:", text.Printable(warning))
+		fmt.Fprintln(w, "warning:", warning)
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %s (see --limit)\n", text.Plural(more, "more warning"))
@@ -112,24 +113,24 @@ func leftOutTable(w io.Writer, all []undo.LeftOut) {
 		examples[l.Reason] = cmp.Or(examples[l.Reason], l.Key)
 	}
 	if len(all) > 0 {
-		table.Row(w, "\nLEFT OUT", "WHY", "FOR EXAMPLE")
+		table.Heading(w, "LEFT OUT", "WHY", "FOR EXAMPLE")
 	}
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		table.Row(w, strconv.Itoa(counts[reason]), reason, text.Printable(examples[reason]))
+		table.Row(w, strconv.Itoa(counts[reason]), reason, examples[reason])
 	}
 }
 
 func laterTable(w io.Writer, all []undo.Later, limit int) {
 	later, more := table.Limited(all, limit)
 	if len(later) > 0 {
-		table.Row(w, "\nLATER CHANGE", "REVISION", "TIME", "KEY")
+		table.Heading(w, "LATER CHANGE", "REVISION", "TIME", "KEY")
 	}
 	for _, l := range later {
 		effect := "changed: the older version comes back"
 		if l.Change == query.Created {
 			effect = "created: does not come back"
 		}
-		table.Row(w, effect, table.Int(l.Revision), table.When(l.Point()), text.Printable(l.Key))
+		table.Row(w, effect, table.Int(l.Revision), table.When(l.Point()), l.Key)
 	}
 	table.More(w, more)
 }
@@ -138,10 +139,10 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 	keys, more := table.Limited(all, limit)
 	if len(keys) > 0 {
-		table.Row(w, "\n"+heading, "WHY")
+		table.Heading(w, heading, "WHY")
 	}
 	for _, k := range keys {
-		table.Row(w, text.Printable(k.Key), text.Printable(k.Reason))
+		table.Row(w, k.Key, k.Reason)
 	}
 	table.More(w, more)
 }
@@ -167,7 +168,7 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	}
 	for _, u := range o.Unreadable {
 		if !u.Unchecked {
-			fmt.Fprintln(w, "warning:", text.Printable(u.Warning))
+			fmt.Fprintln(w, "warning:", u.Warning)
 		}
 	}
 	if len(o.RemoveUnreadable) > 0 {

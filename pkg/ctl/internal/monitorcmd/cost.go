@@ -57,7 +57,8 @@ the region, give --price-read-gb and --price-write-gb.
 
   netsyctl cost --bucket s3://prod/netsy --window 1h
   netsyctl cost --bucket s3://prod/netsy --since-start --prices prices.json`,
-		Shared: command.Cluster | command.Output,
+		Shared:   command.Cluster | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "window", Value: time.Minute, DefaultText: "1m0s", Usage: "how long to watch the counters"},
 			&cli.BoolFlag{Name: "since-start", Usage: "use the totals since each process started, instead of --window"},

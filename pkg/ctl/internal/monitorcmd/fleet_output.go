@@ -162,7 +162,7 @@ func (f *fleetStatus) worst() error {
 func (f *fleetStatus) Table(w io.Writer) {
 	fmt.Fprintf(w, "%s: %s\n", f.Verdict, f.Summary)
 	if len(f.Clusters) > 0 {
-		table.Row(w, "\nNAME", "VERDICT", "NODES", "VERSION", "LAST WRITE", "FIRST FINDING")
+		table.Heading(w, "NAME", "VERDICT", "NODES", "VERSION", "LAST WRITE", "FIRST FINDING")
 	}
 	unasked := map[string][]string{}
 	for _, r := range f.Clusters {
@@ -170,15 +170,15 @@ func (f *fleetStatus) Table(w io.Writer) {
 		if !r.lastWrite.IsZero() {
 			written = text.Ago(time.Now(), r.lastWrite)
 		}
-		table.Row(w, r.name, string(r.report.Verdict), table.OrDash(r.nodes), table.OrDash(text.Printable(r.versions)), written,
-			table.OrDash(text.Printable(r.firstFinding())))
+		table.Row(w, r.name, string(r.report.Verdict), table.OrDash(r.nodes), table.OrDash(r.versions), written,
+			table.OrDash(r.firstFinding()))
 		if r.unasked != "" {
 			unasked[r.unasked] = append(unasked[r.unasked], r.name)
 		}
 	}
 	var notes, others []string
 	for _, why := range slices.Sorted(maps.Keys(unasked)) {
-		notes = append(notes, fmt.Sprintf("Not asked: the nodes of %s: %s", someOf(unasked[why]), text.Printable(why)))
+		notes = append(notes, fmt.Sprintf("Not asked: the nodes of %s: %s", someOf(unasked[why]), why))
 	}
 	for _, o := range f.Others {
 		others = append(others, fmt.Sprintf("%s (%s)", o.Name, o.Holds))
@@ -190,7 +190,10 @@ func (f *fleetStatus) Table(w io.Writer) {
 		notes = append(notes, "Next: "+f.Clusters[0].command)
 	}
 	if len(notes) > 0 {
-		fmt.Fprintf(w, "\n%s\n", strings.Join(notes, "\n"))
+		fmt.Fprintln(w)
+	}
+	for _, note := range notes {
+		fmt.Fprintln(w, note)
 	}
 }
 

@@ -50,7 +50,8 @@ cluster, 2 usage error, 3 client requests are failing or blocked, or the current
   netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
     --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
   netsyctl status --context prod --watch`,
-		Shared: command.Cluster | command.Nodes | command.SecondBucket | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.SecondBucket | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Usage: "show every cluster directly below the bucket's prefix"},
 			&cli.StringFlag{Name: "key-dir", Usage: "with --all: a `DIRECTORY` that has each cluster's master key as NAME.key"},
@@ -167,7 +168,7 @@ type vacantStatus struct{ statusOutput }
 func (s *vacantStatus) Table(w io.Writer) { s.writeVerdict(w) }
 
 func (s *statusOutput) writeVerdict(w io.Writer) {
-	fmt.Fprintf(w, "%s: %s\n", s.Verdict, text.Printable(s.Summary))
+	fmt.Fprintf(w, "%s: %s\n", s.Verdict, s.Summary)
 	writeStandby(w, s.Standby)
 }
 
@@ -191,7 +192,7 @@ func watchStatus(c *command.Call, read command.Run) error {
 	defer func() { c.Stdout = out }()
 	return every(c.Context, c.Duration("interval"), func(ctx context.Context) error {
 		var b bytes.Buffer // buffered to avoid flicker
-		c.Stdout = &b
+		c.Stdout = text.LineWriter(&b)
 		if c.IsTable() {
 			fmt.Fprintf(&b, "%severy %s, %s; Ctrl-C ends it\n\n", toTop, c.Duration("interval"), table.Time(time.Now()))
 		} else if c.String("output") == command.FormatYAML {
@@ -204,11 +205,11 @@ func watchStatus(c *command.Call, read command.Run) error {
 		if ctx.Err() != nil {
 			return err // discard partial output
 		} else if err != nil && c.IsTable() {
-			fmt.Fprintf(&b, "\n%v\n", err)
+			fmt.Fprintf(&b, "\n%s\n", text.Message(err.Error()))
 		} else if err != nil {
 			fmt.Fprintln(c.Stderr, "netsyctl:", err)
 		}
-		_, err = out.Write(b.Bytes())
+		_, err = text.Raw(out).Write(b.Bytes())
 		return err
 	})
 }

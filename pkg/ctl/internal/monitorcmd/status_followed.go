@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
-	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
@@ -52,7 +51,7 @@ func (s *followedStatus) Table(w io.Writer) {
 	table.Row(w, "bucket", s.Store)
 	table.Row(w, "follows", "the etcd with cluster id "+s.EtcdID)
 	if !r.At.IsZero() {
-		table.Row(w, "follower", fmt.Sprintf("%s, at revision %d when it reported at %s", text.Printable(r.By), r.Revision, table.Time(r.At)))
+		table.Row(w, "follower", fmt.Sprintf("%s, at revision %d when it reported at %s", r.By, r.Revision, table.Time(r.At)))
 	}
 	restorable := s.Window().String()
 	if s.SinceWithGaps != nil {
@@ -60,7 +59,7 @@ func (s *followedStatus) Table(w io.Writer) {
 	}
 	table.Row(w, "restorable", restorable)
 	for _, g := range s.Gaps {
-		table.Row(w, "gap", text.Printable(clusterview.GapText(g)))
+		table.Row(w, "gap", clusterview.GapText(g))
 	}
 	compared, encryption := "not yet", "off"
 	if !r.Compared.IsZero() {

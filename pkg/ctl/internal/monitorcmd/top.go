@@ -42,7 +42,8 @@ In a terminal, the table refreshes until Ctrl-C. In a pipe, or with -o json, it 
   netsyctl top --bucket s3://prod/netsy
   netsyctl top --bucket s3://prod/netsy --prefix /registry/configmaps/     one kind, by namespace
   netsyctl top --bucket s3://prod/netsy --interval 1m --sort bytes -o json`,
-		Shared: command.Cluster | command.Nodes | command.Output,
+		Shared:   command.Cluster | command.Nodes | command.Output,
+		ReadOnly: true,
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "sampling time for each table",
 				Action: command.Between("interval", traffic.MinDuration, traffic.MaxDuration)},
@@ -116,7 +117,7 @@ func showTop(c *command.Call, r *TopReport, live, first bool) error {
 	if err := c.Fprint(&b, r); err != nil {
 		return err
 	}
-	_, err := c.Stdout.Write(b.Bytes())
+	_, err := text.Raw(c.Stdout).Write(b.Bytes())
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/base/flags"
+	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 )
 
@@ -29,7 +30,7 @@ func runCompletion(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = fmt.Fprint(c.Stdout, script)
+	_, err = fmt.Fprint(text.Raw(c.Stdout), script)
 	return nil, err
 }
 

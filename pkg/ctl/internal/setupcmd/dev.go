@@ -129,7 +129,7 @@ func printUse(w io.Writer, c *devcluster.Cluster, env string) {
 		fmt.Fprintln(w, "Status page:    ", pages[0])
 	}
 	ca, cert, key := c.CertFiles()
-	fmt.Fprintf(w, `In a new shell:  . %s
+	fmt.Fprintf(text.Raw(w), `In a new shell:  . %s
                  %s status
                  etcdctl put hello world
 

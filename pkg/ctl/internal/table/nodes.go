@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
 
@@ -17,7 +16,7 @@ func Nodes(w io.Writer, nodes []clusterview.Node, columns ...string) {
 	for i := range nodes {
 		cells, line := nodeCells(&nodes[i]), make([]string, len(columns))
 		for j, column := range columns {
-			line[j] = OrDash(text.Printable(cells[column]))
+			line[j] = OrDash(cells[column])
 		}
 		Row(w, line...)
 	}

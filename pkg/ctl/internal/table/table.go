@@ -15,15 +15,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/status/findings"
 )
 
-// Write aligns the cells of the rows, and writes them to w.
+// Write aligns the cells of the rows, and writes them to w. The rows go through a text.LineWriter.
 func Write(w io.Writer, rows func(io.Writer)) error {
-	aligned := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	rows(aligned)
+	aligned := tabwriter.NewWriter(text.Raw(w), 0, 0, 2, ' ', 0)
+	rows(text.LineWriter(aligned))
 	return aligned.Flush()
 }
 
-// Row writes one line of a table.
-func Row(w io.Writer, cells ...string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
+// Row writes one line of a table. A tab or a line break inside a cell is escaped, so that it can't shift the columns.
+func Row(w io.Writer, cells ...string) {
+	escaped := make([]string, len(cells))
+	for i, cell := range cells {
+		escaped[i] = text.Printable(cell)
+	}
+	fmt.Fprintln(w, strings.Join(escaped, "\t"))
+}
+
+// Heading begins a new table after a blank line.
+func Heading(w io.Writer, cells ...string) {
+	fmt.Fprintln(w)
+	Row(w, cells...)
+}
 
 // Cluster writes the row that identifies a cluster. It adds an id that differs from the name, because
 // certificates have the id.
@@ -31,7 +43,7 @@ func Cluster(w io.Writer, name, id, store string) {
 	if name != id {
 		store += " (id " + id + ")"
 	}
-	Row(w, "cluster", text.Printable(name)+" in "+store)
+	Row(w, "cluster", name+" in "+store)
 }
 
 // Optional writes a row with the label, unless the value is empty.
@@ -105,6 +117,9 @@ func Limited[T any](items []T, limit int) ([]T, int) {
 // Findings writes each finding as a paragraph.
 func Findings(w io.Writer, found []findings.Finding) {
 	for _, f := range found {
-		fmt.Fprintf(w, "\n%s: %s\n", strings.ToUpper(string(f.Level)), f)
+		// String has escaped the finding's parts, so these line breaks are its own.
+		for line := range strings.Lines(fmt.Sprintf("\n%s: %s\n", strings.ToUpper(string(f.Level)), f)) {
+			fmt.Fprint(w, line)
+		}
 	}
 }

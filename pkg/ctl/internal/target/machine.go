@@ -46,7 +46,7 @@ func (t *Target) useMachine() error {
 	t.unitBackup = values["NETSY_BACKUP_BUCKET"]
 	if len(misread) > 0 && t.warn != nil {
 		t.warn(fmt.Errorf("systemd ignores %s: write NAME=value without \"export\", in UTF-8 without a byte-order mark",
-			text.Printable(strings.Join(misread, ", "))))
+			strings.Join(misread, ", ")))
 	}
 	return errors.Join(lendCredentials(values), lendNetwork(values))
 }

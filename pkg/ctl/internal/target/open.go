@@ -43,6 +43,9 @@ func (t *Target) Open(ctx context.Context, missing IfMissing) (st objectstore.St
 			return nil, "", err
 		}
 		t.store = keyring.OpenReadOnly(ctx, st, t.MasterKey())
+		if t.opened != nil {
+			t.opened(t)
+		}
 	}
 	return t.store, settings.ClusterID, nil
 }

@@ -17,6 +17,7 @@ type Input struct {
 	Typed     map[string]string // values given on the command line
 	Variables map[string]string // values given in environment variables
 	Warn      func(error)       // called when a background operation fails
+	Opened    func(*Target)     // called once the bucket is open; may be nil
 }
 
 // Target is the cluster that a command operates on. Close it when the command finishes.
@@ -27,6 +28,7 @@ type Target struct {
 	origin           string // the variable or context that selected the cluster; empty for a flag
 	strayCertificate bool   // a flag selected the cluster, but the certificate is from the environment and may not match
 	warn             func(error)
+	opened           func(*Target)
 	unitBackup       string // see UnitBackupBucket
 
 	settings *config.Cluster   // nil until Settings has succeeded
@@ -41,7 +43,7 @@ var ErrUnnamed = errors.New("no cluster is named")
 // NETSY_CONFIG, the current context, and the files of this machine's units. Errors are deferred until the Target is used, because some commands need no
 // cluster.
 func Resolve(in Input) *Target {
-	t := &Target{warn: in.Warn}
+	t := &Target{warn: in.Warn, opened: in.Opened}
 	t.err = t.chooseCluster(in)
 	t.chooseCredentials(in)
 	if t.err == nil {
