@@ -50,7 +50,7 @@ func (n *Node) termFailed(err error) error {
 		return fatal
 	}
 	if short, ok := errors.AsType[*registry.MismatchError](err); ok && short.Kind == registry.MismatchShort {
-		n.belowFloor.Store(true)
+		n.belowFloor.Store(short)
 	}
 	if what := storageTrouble(primary.ReasonOf(err)); what != "" {
 		n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)

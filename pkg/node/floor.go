@@ -34,7 +34,7 @@ func (d *shutdown) recordLogEnd() {
 
 // CheckFloor implements health.Node. Without it, a node that lacks the lost chunks would be elected again and again.
 func (w watchedNode) CheckFloor(ctx context.Context) error {
-	if !w.n.belowFloor.Load() {
+	if w.n.belowFloor.Load() == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
@@ -51,6 +51,6 @@ func (w watchedNode) CheckFloor(ctx context.Context) error {
 			return errors.Join(short, err)
 		}
 	}
-	w.n.belowFloor.Store(false)
+	w.n.belowFloor.Store(nil)
 	return nil
 }

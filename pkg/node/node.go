@@ -57,7 +57,6 @@ type Node struct {
 	others       *registry.NodeList               // used only by stayRegistered
 	leaving      chan struct{}                    // signals that an elector knows this node is stopping; capacity 1
 	loading      atomic.Bool                      // the local copy is catching up
-	belowFloor   atomic.Bool                      // a term could not start, because the newest chunks are lost; see CheckFloor
 	preloaded    chan struct{}                    // closed once loadAhead has finished, and runRoles owns the local copy
 	forwards     streamCounter                    // open forward streams from replicas
 	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil
@@ -69,6 +68,9 @@ type Node struct {
 	adoptions    chan adoption // received by runRoles while the node has no role
 
 	loadsAhead bool // see mayLoadAhead
+
+	// belowFloor is set while no term can start on this node, because the newest chunks are lost. See CheckFloor.
+	belowFloor atomic.Pointer[registry.MismatchError]
 
 	members *members // nil if etcd's member calls are not served
 

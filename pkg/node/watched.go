@@ -53,6 +53,9 @@ func (w watchedNode) Observe(f *health.Facts) {
 
 	cs := n.ClusterState()
 	f.Primary, f.Objection, f.Shortage = cs.Primary.GetNodeId(), cs.Objection, cs.Shortage
+	if short := n.belowFloor.Load(); short != nil {
+		f.Objection = short.Error()
+	}
 	f.Named = f.Primary == n.o.NodeID
 	f.LostDisk = f.Named && cs.Primary.GetIncarnation() != n.Incarnation()
 	f.Alone, f.Quota, f.Role = n.alone(), n.quotaUse(), n.state.currentRole()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/history/verify"
+	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -56,7 +57,7 @@ func (d *drill) loseLastChunk(way string) {
 	time.Sleep(time.Minute)
 	epoch := d.cluster().Epoch
 	for _, m := range d.nodes {
-		if r := m.node.Load().Readiness(); r.OK() || !strings.Contains(r.Reason, "netsyctl cluster recover") {
+		if r := m.node.Load().Readiness(); r.Code != node.CodeHistory || !strings.Contains(r.Reason, "netsyctl cluster recover") {
 			_ = d.fail("%s doesn't name the cause and the rescue: %s", m.name, r.Line())
 		}
 	}

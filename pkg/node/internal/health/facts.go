@@ -38,7 +38,7 @@ type Facts struct {
 	Named         bool          // that is this node's id
 	LostDisk      bool          // it is an earlier incarnation of this node
 	Told          string        // why writes are blocked on the Primary that this node follows
-	Objection     string        // another node's mismatch, as reported by the elector
+	Objection     string        // another node's mismatch, as reported by the elector, or chunks that are lost
 	Shortage      string        // the voters that an election waits for, as reported by the elector
 	Quota         quota.Use
 
