@@ -65,7 +65,7 @@ func TestEveryFlagRefusesAnEmptyValue(t *testing.T) {
 			if strings.Contains(f.(cli.DocGenerationFlag).GetUsage(), "; if empty, ") {
 				continue
 			}
-			_, err := ctltest.Run(t, append(strings.Fields(name), "--"+f.Names()[0]+"=")...)
+			err := ctl.ParseOnly(t, append(strings.Fields(name), "--"+f.Names()[0]+"="))
 			ctltest.WantExit(t, "--"+f.Names()[0]+"=", err, ctltest.ExitInconclusive, f.Names()[0], "is empty")
 		}
 	})
@@ -75,7 +75,7 @@ func TestEveryFlagRefusesAnEmptyValue(t *testing.T) {
 
 func TestEveryCommandRefusesAnEmptyArgument(t *testing.T) {
 	eachCommand(t, func(t *testing.T, name string, s *command.Spec) {
-		_, err := runCommand(t, name, "")
+		err := ctl.ParseOnly(t, append(strings.Fields(name+" "+needs[name]), ""))
 		ctltest.WantExit(t, "an empty argument", err, ctltest.ExitInconclusive, "is empty")
 	})
 	for _, line := range [][]string{{""}, {"cluster", ""}} {
@@ -97,7 +97,7 @@ func TestEveryVariableIsRefusedIfEmptyOrMisspelt(t *testing.T) {
 				refuses := func(variable, value, says string) {
 					t.Setenv(variable, value)
 					defer os.Unsetenv(variable)
-					_, err := ctltest.Run(t, strings.Fields(name)...)
+					err := ctl.ParseOnly(t, strings.Fields(name+" "+needs[name]))
 					ctltest.WantExit(t, variable+"="+value, err, ctltest.ExitInconclusive, says)
 				}
 				refuses(strings.Replace(variable, "_", "_X", 1), "true", "did you mean "+variable+"?")
