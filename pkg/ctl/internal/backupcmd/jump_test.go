@@ -8,10 +8,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/backupcmd"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
 	"github.com/netsy-io/netsy/pkg/history/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -77,4 +79,33 @@ func TestRestoreOfAFileTakesNoFurtherStep(t *testing.T) {
 			t.Errorf("the file of %s ends at revision %d, and its restore at %d", args[0], made.JumpedTo, restored.JumpedTo)
 		}
 	}
+}
+
+// A result that ends where the log does must not pass for complete if the log has lost its newest chunks.
+func TestEndOfAShortLog(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	st, err := file.Open(t.Context(), file.Config{Dir: k.Dir})
+	testutil.Must(t, err)
+	reg := registry.New(st, ctltest.OrPanic(registry.ReadHead(t.Context(), st)).ClusterID)
+	_, err = reg.UpdateCluster(t.Context(), func(c *registry.Cluster) error {
+		c.Durability = registry.Durability{Mode: registry.ModeObjectStorage}
+		c.NoteLogged(record.Pos{Epoch: c.Epoch, Revision: 20})
+		return nil
+	})
+	testutil.Must(t, err)
+	for _, key := range ctltest.ObjectKeys(t, st) {
+		if strings.HasPrefix(key, registry.NodesPrefix) {
+			k.Remove(key)
+		}
+	}
+	for _, command := range [][]string{
+		{"restore", "--at", "now", "--dry-run"},
+		{"export", "etcd", "--out", filepath.Join(t.TempDir(), "etcd.db")},
+	} {
+		args := append(command, "--config", k.Config)
+		_, err := ctltest.Run(t, append(args, "--keep-revisions")...)
+		ctltest.WantExit(t, command[0]+" --keep-revisions", err, ctltest.ExitFailed, "would be used again")
+		testutil.Contains(t, command[0], ctltest.MustRun(t, args...), "lost its newest chunks")
+	}
+	testutil.Contains(t, "pin", ctltest.MustRun(t, "pin", "add", "last", "--config", k.Config), "lost its newest chunks")
 }

@@ -315,7 +315,10 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	case atEnd && unknown != nil:
 		result.Warnings = []string{"it is unknown whether the bucket has all acknowledged writes: " + unknown.Error()}
 	case atEnd:
-		result.Warnings = past.OnNodesOnly(cluster)
+		result.Warnings = past.BeyondEnd(cluster, made.Kept)
+		if err := past.CheckMayKeepRevisions(cluster, made.Kept); err != nil && !r.jump.Jump {
+			return result, err
+		}
 	}
 	result.Warnings = slices.Concat(result.Warnings, made.Warnings, outdated)
 	paths := slices.Sorted(maps.Keys(r.into.settings.Values))

@@ -172,22 +172,25 @@ func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string
 		return result, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
+	end, atEnd := d.Info().Last, to == 0 && !read.FromNode
+	if err := past.CheckMayKeepRevisions(cluster, end); err != nil && atEnd && !ex.jump {
+		return result, err
+	}
 	ex.Step("writing %s", out)
 	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision, Restore: EtcdRestore{followed: followed}}
 	result.LastWrite = read.At.Time
 	if ex.jump {
-		last := d.Info().Last.Revision
-		target, err := restore.JumpTarget(ctx, ex.Store, ex.above.With(record.Pos{Revision: last}))
+		target, err := restore.JumpTarget(ctx, ex.Store, ex.above.With(record.Pos{Revision: end.Revision}))
 		if err != nil {
 			return result, err
 		}
-		result.Restore.Bump = target - last
+		result.Restore.Bump = target - end.Revision
 	}
 	if result.ExportSummary, err = ex.write(ctx, out, d); err != nil {
 		return result, err
 	}
-	if to == 0 && !read.FromNode {
-		result.Warnings = past.OnNodesOnly(cluster)
+	if atEnd {
+		result.Warnings = past.BeyondEnd(cluster, end)
 	}
 	result.Warnings = append(result.Warnings, outdated...)
 	if cluster.Encrypted || encryption.Begun(ex.Store) {

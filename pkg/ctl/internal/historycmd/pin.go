@@ -169,7 +169,7 @@ func addPin(c *command.Call, b *command.Bucket, name string, at replay.Moment, l
 		return bucket.Pin{}, nil, err
 	}
 	if o.Target.Revision == 0 && made.Next == nil && !made.FromNode {
-		warnings = past.OnNodesOnly(cluster)
+		warnings = past.BeyondEnd(cluster, made.Kept)
 	}
 	added, _ := bucket.ParsePin(info)
 	return added, append(warnings, made.Warnings...), nil
