@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
+	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 )
 
@@ -18,6 +19,9 @@ func (d *shutdown) recordLogEnd() {
 	if d.logEnd.Revision == 0 {
 		return
 	}
+	if !d.n.alone() {
+		d.yieldToElection()
+	}
 	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
 	defer cancel()
 	_, err := d.n.witnessed.UpdateCluster(ctx, func(c *registry.Cluster) error {
@@ -29,6 +33,21 @@ func (d *shutdown) recordLogEnd() {
 	})
 	if err != nil && !errors.Is(err, errRecorded) && !registry.Retired(err) {
 		d.n.log.Warn("could not record where the object log ends", "event", logevent.PrimaryDrainFailed, "error", err)
+	}
+}
+
+// yieldToElection waits until the elector has named a successor, for at most leaveTimeout. Clients' writes wait for that
+// election, and a second writer of cluster.json would delay it, on some stores by a second.
+func (d *shutdown) yieldToElection() {
+	ctx, cancel := context.WithTimeout(d.ctx, leaveTimeout)
+	defer cancel()
+	for pause := (wait.Backoff{First: releaseRetry, Longest: releaseRetry}); ; {
+		c, err := d.n.registry.Cluster(ctx)
+		isRecorded := !c.Logged.Less(d.logEnd)
+		hasSuccessor := c.Epoch > d.logEnd.Epoch && c.Primary != registry.NodeRef{}
+		if err != nil || isRecorded || hasSuccessor || pause.Wait(ctx) != nil {
+			return
+		}
 	}
 }
 

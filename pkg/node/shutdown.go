@@ -79,13 +79,14 @@ func (d *shutdown) run(stopClients func(), peer *grpc.Server, endRoles func()) (
 	n.state.failWaiters()
 	d.endRoles = endRoles
 	if n.o.Stop.Timeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
-		if err = d.release(); err == nil {
-			d.recordLogEnd()
-		}
+		err = d.release()
 	}
 	endRoles()
 	d.announce()
 	peer.Stop() // the elector's streams never end by themselves
+	if d.resigned && err == nil {
+		d.recordLogEnd()
+	}
 	return err
 }
 

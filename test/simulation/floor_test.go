@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,6 +30,44 @@ func TestStoppedClusterLosesChunks(t *testing.T) {
 				script(t, s, func(d *drill) { d.loseLastChunk(way) })
 			})
 		}
+	}
+}
+
+// Without a quorum, no change of the durability rule records the log's end. The stopping Primary must do so by itself,
+// whether or not the others stay, and must not hold up the election that writes are waiting for.
+func TestLogEndIsRecordedAfterTheElection(t *testing.T) {
+	for _, othersStay := range []bool{true, false} {
+		t.Run(fmt.Sprint("others-stay-", othersStay), func(t *testing.T) {
+			s := calmSwarm(3)
+			s.Quorum = 0
+			script(t, s, func(d *drill) {
+				d.write()
+				time.Sleep(20 * time.Second)
+				old, before := d.primary(), d.cluster()
+				var stops sync.WaitGroup
+				for _, m := range d.nodes {
+					if m == old || !othersStay {
+						stops.Go(func() { m.halt() })
+					}
+				}
+				c := before
+				for end := time.Now().Add(time.Minute); c.Logged == before.Logged && time.Now().Before(end); c = d.cluster() {
+					time.Sleep(time.Millisecond)
+				}
+				stops.Wait()
+				switch {
+				case c.Logged.Epoch < before.Epoch:
+					_ = d.fail("cluster.json records %v as the log's end, want a position of epoch %d", c.Logged, before.Epoch)
+				case othersStay && c.Primary == before.Primary:
+					_ = d.fail("the log's end was recorded before the successor was named")
+				}
+				for _, m := range d.nodes {
+					if m == old || !othersStay {
+						m.start()
+					}
+				}
+			})
+		})
 	}
 }
 
