@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/daemon/internal/etcdflags"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 	"github.com/netsy-io/netsy/pkg/server"
@@ -80,10 +81,15 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 		words := advice.Netsyctl("import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check")
 		return text.Command(slices.Concat(words, keyFlags, flags)...)
 	}
-	// No client has seen a later revision than the member that stopped last, so its file needs no jump.
+	// No client has seen a later revision than the member that stopped last, so its file needs no jump. A restored snapshot
+	// does, and so may a directory whose WAL can't be read.
+	var noJump []string
+	if served, _ := etcdsnap.HasServed(ctx, member); served {
+		noJump = []string{"--keep-revisions"}
+	}
 	importOwn := func(target ...string) string {
 		return fmt.Sprintf("Stop etcd's clients, then all of its members, and %simport the data once, on the member that stopped last: %s",
-			first, command(append([]string{"--keep-revisions"}, target...)...))
+			first, command(append(noJump, target...)...))
 	}
 	const thenStart = "Then start every member with that NETSY_BUCKET and a new data directory, and keep the old one"
 	// The import will report any error of the bucket.

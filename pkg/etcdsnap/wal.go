@@ -58,11 +58,46 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 	return doubts, nil
 }
 
+// HasServed reports whether etcd has run in a member's directory, as opposed to one that etcdutl snapshot restore has just
+// made. That writes only entries of Raft's first term, and each election begins a later one.
+func HasServed(ctx context.Context, memberDir string) (served bool, err error) {
+	err = eachSegment(ctx, filepath.Join(memberDir, "wal"), func(segment []byte) error {
+		return eachEntry(segment, func(e raftEntry) { served = served || e[entryTerm].number > 1 })
+	})
+	return served, err
+}
+
 // pendingInDir returns the Raft indexes of the writes in a WAL directory that come after the given applied index.
 func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []uint64, err error) {
-	files, err := os.ReadDir(dir) // sorted by name, and therefore in log order
+	err = eachSegment(ctx, dir, func(segment []byte) (err error) {
+		pending, err = appendPending(pending, segment, applied)
+		return err
+	})
+	return pending, err
+}
+
+// appendPending continues pendingInDir with one WAL file.
+func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, error) {
+	const normalEntry = 0
+	err := eachEntry(segment, func(e raftEntry) {
+		index := e[entryIndex].number
+		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces all entries at or above its index
+		pending = pending[:kept]
+		if index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
+			pending = append(pending, index)
+		}
+	})
 	if err != nil {
 		return nil, err
+	}
+	return pending, nil
+}
+
+// eachSegment calls fn with the content of each file of a WAL directory, in log order.
+func eachSegment(ctx context.Context, dir string, fn func(segment []byte) error) error {
+	files, err := os.ReadDir(dir) // sorted by name
+	if err != nil {
+		return err
 	}
 	for _, file := range files {
 		if filepath.Ext(file.Name()) != ".wal" {
@@ -70,24 +105,28 @@ func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []ui
 		}
 		segment, err := os.ReadFile(filepath.Join(dir, file.Name())) // each WAL file is about 64 MB
 		if err = errors.Join(err, ctx.Err()); err != nil {
-			return nil, err
+			return err
 		}
-		if pending, err = appendPending(pending, segment, applied); err != nil {
-			return nil, err
+		if err := fn(segment); err != nil {
+			return err
 		}
 	}
-	return pending, nil
+	return nil
 }
 
 var errTornWAL = errors.New("the WAL can't be read to its end")
 
-// appendPending scans one WAL file. Each record is preceded by 8 bytes, the lower seven of which hold its length, and
+// raftEntry holds the fields of a raftpb.Entry, indexed by their numbers.
+type raftEntry [5]wireField
+
+const entryType, entryTerm, entryIndex, entryData = 1, 2, 3, 4
+
+// eachEntry scans one WAL file. Each record is preceded by 8 bytes, the lower seven of which hold its length, and
 // is padded to a multiple of 8. The rest of the file is zeros.
-func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, error) {
+func eachEntry(segment []byte, fn func(raftEntry)) error {
 	const (
-		recordType, recordData           = 1, 3    // fields of walpb.Record
-		entryType, entryIndex, entryData = 1, 3, 4 // fields of raftpb.Entry
-		holdsEntry, normalEntry          = 2, 0    // values of recordType and entryType
+		recordType, recordData = 1, 3 // fields of walpb.Record
+		holdsEntry             = 2    // a value of recordType
 	)
 	for len(segment) >= 8 {
 		size := binary.LittleEndian.Uint64(segment) << 8 >> 8
@@ -96,27 +135,22 @@ func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, 
 		if size == 0 {
 			break
 		} else if padded > uint64(len(segment)) {
-			return nil, errTornWAL
+			return errTornWAL
 		}
 		rec, err := parseFields(segment[:size])
 		segment = segment[padded:]
 		if err != nil {
-			return nil, err
+			return err
 		} else if rec[recordType].number != holdsEntry {
 			continue
 		}
 		e, err := parseFields(rec[recordData].bytes)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		index := e[entryIndex].number
-		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces all entries at or above its index
-		pending = pending[:kept]
-		if index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
-			pending = append(pending, index)
-		}
+		fn(e)
 	}
-	return pending, nil
+	return nil
 }
 
 type wireField struct {

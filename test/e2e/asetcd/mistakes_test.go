@@ -135,6 +135,21 @@ func TestImportOfAKilledEtcd(t *testing.T) {
 	m.inBucket(fresh).start().has("last")
 }
 
+// Clients may have seen later revisions than a snapshot has, so its import must jump.
+func TestImportOfARestoredSnapshot(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "a", filepath.Join(proc.Dir(t), "prod"))
+	m.startEtcd().put("k").Stop()
+	old := m.dataDir() + ".old"
+	must(t, os.Rename(m.dataDir(), old))
+	restore := exec.CommandContext(within(t), tools.Path(t, "etcdutl"), "snapshot", "restore", old+"/member/snap/db", "--skip-hash-check", "--data-dir", m.dataDir())
+	if out, err := restore.CombinedOutput(); err != nil {
+		t.Fatalf("etcdutl: %v\n%s", err, out)
+	}
+	m.start().ends(78, "holds etcd's files")
+	paste(t, m.advice(), 0, "jump:")
+}
+
 // After netsyctl init, nobody may be told that the bucket has data.
 func TestImportAfterInit(t *testing.T) {
 	t.Parallel()
