@@ -84,6 +84,8 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 		return provider.WrongRegion
 	case ans.status == http.StatusUnauthorized:
 		return provider.WrongCredentials
+	case ans.status == http.StatusForbidden && r.op == "stat": // the answer to a HEAD has no body, and so no code
+		return provider.Denied
 	case ans.status == http.StatusRequestEntityTooLarge:
 		return provider.TooLarge
 	case ans.status == http.StatusInsufficientStorage:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // answers starts a server that gives the same response to every request.
@@ -145,5 +146,12 @@ func TestPermission(t *testing.T) {
 		if got := s.report(c.r, answer{403, "AccessDenied"}, nil).String(); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c.r, got)
 		}
+	}
+}
+
+// The answer to a HEAD has no body, and so no code.
+func TestRefusedHeadNamesThePermission(t *testing.T) {
+	if got := causeOf(request{op: "stat"}, answer{status: 403}, ""); got != provider.Denied {
+		t.Errorf("got the cause %d, want Denied", got)
 	}
 }
