@@ -36,7 +36,7 @@ var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 var mangledURL = regexp.MustCompile(`^[$“”„‘’]|://`)
 
 // plainlyPath matches a path that can't be a bucket's URL without its scheme.
-var plainlyPath = regexp.MustCompile(`^(/|~/|\.\.?/)`)
+var plainlyPath = regexp.MustCompile(`^(/|~/|\.)`)
 
 // ParseBucket converts a bucket URL to storage settings. It accepts s3://bucket/prefix, gs://bucket/prefix,
 // azblob://container/prefix, file:///directory, or a path (see BucketIn). The query may set endpoint, region,

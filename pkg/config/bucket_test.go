@@ -34,6 +34,7 @@ func TestParseBucket(t *testing.T) {
 		"azblob://name/p":                                       {Provider: "azure", BucketName: "name", KeyPrefix: "p"},
 		"file:///a b/c/":                                        {Provider: "file", BucketName: "/a b/c"},
 		"/a/b?c":                                                {Provider: "file", BucketName: "/a/b?c"},
+		".cache/b":                                              {Provider: "file", BucketName: here + "/.cache/b"},
 		"./b":                                                   {Provider: "file", BucketName: here + "/b"},
 		"../b":                                                  {Provider: "file", BucketName: filepath.Dir(here) + "/b"},
 		"bucket.go":                                             {Provider: "file", BucketName: here + "/bucket.go"}, // a bare name that exists
@@ -51,7 +52,7 @@ func TestParseBucketRefuses(t *testing.T) {
 	for text, says := range map[string]string{
 		"": "is empty", "s3:/name": "must be s3://", "s3//name": "must be s3://", "gcs://name": "gs://BUCKET", "s3://": "name of a bucket",
 		"s3://Name": "name of a bucket", "s3://name/a b": "key prefix", "s3://name//a": "key prefix", "file://dir": "absolute path",
-		"name": "no scheme", "name/prod": "no scheme", "_name": "no scheme", ".name": "no scheme", "name?endpoint=m:9": "no scheme",
+		"name": "no scheme", "name/prod": "no scheme", "_name": "no scheme", "name?endpoint=m:9": "no scheme",
 		"https://minio/name": "?endpoint=", "s3://name?regoin=x": `"region"`, "s3://name?region=a&region=b": "twice",
 		"s3://name?endpoint=minio:9000": "https://", "s3://name?path_style=2": "true or false", "gs://name?region=x": "no meaning",
 		"s3://key:hunter2@name": "no user", "s3://name?secret_key=hunter2": "environment", "s3://name?endpoint=http://a:hunter2@m": "no user",

@@ -67,7 +67,8 @@ func CheckVariables(program Program, environ []string, hasFlag func(flag string)
 		// Without a certificate, a server has no use for a certificate's key, so the operator means the master key.
 		strayKey := name == "NETSY_KEY_FILE" && program != CtlProgram && !isSet("NETSY_CERT_FILE")
 		if flags.IsEmpty(value) {
-			if isWanted(name) && !slices.Contains(unsetIfEmpty, name) {
+			meansUnset := flags.Clean(value) == "" && slices.Contains(unsetIfEmpty, name) // unlike a list without entries
+			if isWanted(name) && !meansUnset {
 				refuse(flags.ErrEmpty.Error())
 			}
 			continue

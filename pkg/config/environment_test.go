@@ -71,7 +71,7 @@ func TestEmptyVariables(t *testing.T) {
 			for _, value := range []string{"", `""`, ", ,"} {
 				environ := []string{name + "=" + value}
 				refused, _ := CheckVariables(program, environ, func(string) bool { return false })
-				if want := readers&program != 0 && mustRefuse.MatchString(name); (len(refused) > 0) != want {
+				if want := readers&program != 0 && (mustRefuse.MatchString(name) || value == ", ,"); (len(refused) > 0) != want {
 					t.Errorf("%s, %s: got %v, want a refusal: %t", program, environ, refused, want)
 				}
 				if refused, _ := CheckVariables(program, environ, func(flag string) bool { return flag == flagOf(name) }); len(refused) > 0 {
