@@ -133,7 +133,7 @@ func check(c *cli.Context) error {
 
 func show[T any](c *cli.Context, v T, table func(io.Writer, T) error) error {
 	if c.String("output") == "json" {
-		enc := json.NewEncoder(c.App.Writer)
+		enc := json.NewEncoder(text.JSONWriter(c.App.Writer))
 		enc.SetIndent("", "  ")
 		return enc.Encode(v)
 	}

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"fmt"
 	"io"
 	"strings"
 )
@@ -42,6 +43,27 @@ func Raw(w io.Writer) io.Writer {
 		return lines.raw
 	}
 	return w
+}
+
+// JSONWriter returns the writer below w for a json.Encoder, which writes whole values. It escapes the control characters
+// that JSON allows in a string, because some terminals obey them.
+func JSONWriter(w io.Writer) io.Writer { return jsonWriter{Raw(w)} }
+
+type jsonWriter struct{ raw io.Writer }
+
+var jsonControls = func() *strings.Replacer {
+	var pairs []string
+	for r := '\u007f'; r <= '\u009f'; r++ {
+		pairs = append(pairs, string(r), fmt.Sprintf(`\u%04x`, r))
+	}
+	return strings.NewReplacer(pairs...)
+}()
+
+func (w jsonWriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.raw, jsonControls.Replace(string(p))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // Message makes an error's text safe to print. Its own line breaks can't be told from those inside a quoted name, so all

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"encoding/json"
 	"io"
 	"strings"
 	"testing"
@@ -29,5 +30,13 @@ func TestMessage(t *testing.T) {
 	got, want := Message("a\x1b[2J\r\nforged\n\n  run this"), `a\x1b[2J\r`+"\n  forged\n\n  run this"
 	if got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestJSONWriter(t *testing.T) {
+	var got strings.Builder
+	err := json.NewEncoder(JSONWriter(LineWriter(&got))).Encode("é\u009b2J\x7f\x1b\u00a0")
+	if want := `"é\u009b2J\u007f\u001b` + "\u00a0\"\n"; got.String() != want || err != nil {
+		t.Errorf("got %q (error: %v), want %q", &got, err, want)
 	}
 }

@@ -77,7 +77,7 @@ func catDataFile(c *command.Call, name string) error {
 	}
 	defer f.Close() // opened read-only
 	w := bufio.NewWriter(text.Raw(c.Stdout))
-	e := json.NewEncoder(w)
+	e := json.NewEncoder(text.JSONWriter(w))
 	e.SetEscapeHTML(false)
 	prefix, values := []byte(c.String("prefix")), c.String("values")
 	err = f.each(func(r *record.Record) error {

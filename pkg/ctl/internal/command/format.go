@@ -20,7 +20,7 @@ const (
 
 // WriteJSON writes v as an indented document.
 func WriteJSON(w io.Writer, v any) error {
-	e := json.NewEncoder(text.Raw(w))
+	e := json.NewEncoder(text.JSONWriter(w))
 	e.SetIndent("", "  ")
 	return e.Encode(v)
 }
