@@ -3,6 +3,7 @@ package identity
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 )
@@ -18,6 +19,8 @@ func (c *sharedCredentials) checkAccount(conn net.Conn) error {
 	switch {
 	case errors.Is(err, errNoAccounts):
 		return nil
+	case errors.Is(err, errClientClosed):
+		return err
 	case err != nil:
 		err = fmt.Errorf("%w, and the client's is unknown (%v)", errOtherAccount, err) //nolint:errorlint // the cause must not pass for a disconnect
 	case uid != 0 && uid != os.Geteuid():
@@ -30,3 +33,7 @@ func (c *sharedCredentials) checkAccount(conn net.Conn) error {
 
 // errNoAccounts means that the operating system doesn't tell who owns a socket.
 var errNoAccounts = errors.New("only Linux tells who owns a socket")
+
+// errClientClosed counts as a disconnect. kube-apiserver drops connections while it starts, and a report of a foreign
+// account would advise the operator to open the listener to everybody.
+var errClientClosed = fmt.Errorf("the client has closed its socket: %w", io.EOF)

@@ -83,12 +83,12 @@ func socketOwner(local, remote netip.AddrPort) (uid int, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("sock_diag: %w", err)
 	}
-	// A client that has closed its socket leaves a remnant without an inode, which the kernel reports as root's. And if
-	// there is no such connection, the kernel answers with a socket that listens on the client's port.
-	if answer.Inode == 0 || answer.ID.DestinationPort != req.ID.DestinationPort {
+	switch {
+	case answer.ID.DestinationPort != req.ID.DestinationPort: // there is no such connection, but a socket listens on the client's port
 		return 0, errNoClientSocket
-	}
-	if answer.UID == nobody {
+	case answer.Inode == 0: // the kernel reports the remnant of a closed socket as root's
+		return 0, errClientClosed
+	case answer.UID == nobody:
 		return 0, errNobody
 	}
 	return int(answer.UID), nil

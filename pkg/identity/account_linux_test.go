@@ -28,6 +28,10 @@ func TestClientAccount(t *testing.T) {
 	if uid, err := clientAccount(server); err == nil {
 		t.Errorf("a socket that its client has closed passes for that of uid %d", uid)
 	}
+	listener := &sharedCredentials{ownAccount: true}
+	if err := listener.checkAccount(server); !isDisconnect(err) || listener.publicCause(err) != "" {
+		t.Errorf("a client that has closed its socket: got %v, want a disconnect", err)
+	}
 }
 
 // accountOf returns the result of clientAccount for a client that has prepared its socket.
