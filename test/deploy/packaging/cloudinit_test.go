@@ -99,10 +99,22 @@ const (
 	gcpGroup = "gcp-instance-group.yaml"
 )
 
+// withMasterKey requires an example's settings to name the master key, and replaces its path with that of a new key.
+func withMasterKey(t *testing.T, settings string) string {
+	t.Helper()
+	const shown = "/etc/netsy/master.key"
+	if !strings.Contains(settings, shown) {
+		t.Errorf("want the master key %s in:\n%s", shown, settings)
+	}
+	key := filepath.Join(t.TempDir(), "master.key")
+	output(t, built(t).root+"/usr/bin/netsyctl", "encryption", "generate", key)
+	return strings.ReplaceAll(settings, shown, key)
+}
+
 // The clouds' groups need no cluster file and no certificate, and ask the probe that is made for them.
 func TestGroupsRunTheOneCommand(t *testing.T) {
 	for _, name := range []string{awsGroup, gcpGroup} {
-		settings, err := decodeEnv(examples(t)[name].file(t, "/etc/netsy/node.env"))
+		settings, err := decodeEnv(withMasterKey(t, examples(t)[name].file(t, "/etc/netsy/node.env")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +136,7 @@ func TestGroupsRunTheOneCommand(t *testing.T) {
 func TestOwnCA(t *testing.T) {
 	c, dir := examples(t)["own-ca.yaml"], t.TempDir()
 	issue(t, newCA(t, "prod"), "peer", "vm-7", dir, "node")
-	write(t, dir+"/cluster.jsonc", c.file(t, "/etc/netsy/cluster.jsonc"), 0o644)
+	write(t, dir+"/cluster.jsonc", withMasterKey(t, c.file(t, "/etc/netsy/cluster.jsonc")), 0o644)
 	content := strings.NewReplacer("{{ node_id }}", "vm-7", "{{ dns_name }}", "vm-7.internal").Replace(c.file(t, "/etc/netsy/node.env"))
 	all, err := decodeEnv(content)
 	if err != nil {
