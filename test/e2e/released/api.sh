@@ -7,8 +7,9 @@ module=github.com/netsy-io/netsy
 released=fe7f696882556fc52d35a00fa72cacc99426d125 # 0.11.0
 # These packages and their subpackages are stable. For the others, only the names in testdata/importer are.
 promised='config|datafile|devcluster|embed|etcdsnap|identity|netsypb|objectstore|record'
-# Accepted incompatibilities: a generated gRPC client gains methods with its service.
-accepted='/internal/|peerpb\.\w+Client\.\w+: added$'
+# Accepted incompatibilities: a generated gRPC client gains methods with its service. The changelog has the step for
+# each removed name.
+accepted='/internal/|peerpb\.\w+Client\.\w+: added$|config\.(CheckScheme|MisspeltEncryption): removed$'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
