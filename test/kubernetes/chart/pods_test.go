@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net"
@@ -231,6 +232,9 @@ func (s *sandbox) mount(t *testing.T, objs objects, spec corev1.PodSpec, m corev
 		return
 	}
 	check(t, os.MkdirAll(path, 0o755))
+	if v.Secret != nil && v.Secret.SecretName == "netsy-key" { // the examples' master key, which is the same in each pod
+		check(t, os.WriteFile(filepath.Join(path, "master.key"), fmt.Appendf(nil, "%x", sha256.Sum256(nil)), 0o600))
+	}
 }
 
 // volume resolves a mount's name to a pod volume or a StatefulSet claim.
