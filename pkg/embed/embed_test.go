@@ -22,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -264,10 +265,20 @@ func (w onText) Write(line []byte) (int, error) {
 func TestInitOfARemoteBucketNeedsAKey(t *testing.T) {
 	st := memstore.New(time.Now)
 	remote := config.Storage{Provider: config.ProviderS3}
-	if err := initStore(t.Context(), st, remote, "", false); err == nil || !strings.Contains(err.Error(), "call InitUnencrypted") {
+	if err := initStore(t.Context(), st, nil, newbucket.SecrecyOf(remote, "", false)); err == nil || !strings.Contains(err.Error(), "call InitUnencrypted") {
 		t.Errorf("got %v, want a refusal that names InitUnencrypted", err)
 	}
-	must(t, initStore(t.Context(), st, remote, "", true))
+	must(t, initStore(t.Context(), st, nil, newbucket.SecrecyOf(remote, "", true)))
+}
+
+func TestInitWithABadKeyCreatesNothing(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "bucket")
+	if err := Init(t.Context(), dir, "no-such-scheme:key"); err == nil {
+		t.Error("Init accepted a malformed key")
+	}
+	if _, err := os.Stat(dir); !os.IsNotExist(err) {
+		t.Errorf("got %v for the bucket's directory, want that it doesn't exist", err)
+	}
 }
 
 func TestInit(t *testing.T) {

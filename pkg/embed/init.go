@@ -33,6 +33,10 @@ func initBucket(ctx context.Context, bucket, masterKey string, allowUnencrypted 
 	if err != nil {
 		return fmt.Errorf("netsy: the bucket: %w", err)
 	}
+	master, err := keyring.ParseMaster(masterKey) // before Open, which creates a missing directory
+	if err != nil {
+		return inConfigTerms(err)
+	}
 	st, err := open.Open(ctx, storage.Open())
 	if err != nil {
 		return inConfigTerms(err)
@@ -40,15 +44,11 @@ func initBucket(ctx context.Context, bucket, masterKey string, allowUnencrypted 
 	if c, ok := st.(io.Closer); ok {
 		defer c.Close()
 	}
-	return inConfigTerms(initStore(ctx, st, storage, masterKey, allowUnencrypted))
+	return inConfigTerms(initStore(ctx, st, master, newbucket.SecrecyOf(storage, masterKey, allowUnencrypted)))
 }
 
-func initStore(ctx context.Context, st objectstore.Store, storage config.Storage, masterKey string, allowUnencrypted bool) error {
-	master, err := keyring.ParseMaster(masterKey)
-	if err != nil {
-		return err
-	}
-	err = newbucket.Init(ctx, st, master, newbucket.SecrecyOf(storage, masterKey, allowUnencrypted), newbucket.Quiet{})
+func initStore(ctx context.Context, st objectstore.Store, master keyring.Master, secrecy newbucket.Secrecy) error {
+	err := newbucket.Init(ctx, st, master, secrecy, newbucket.Quiet{})
 	if errors.Is(err, newbucket.ErrNeedsKey) {
 		return fmt.Errorf("%s %w. Make one with: %s. Give it to Init, and to every member as the flag \"encryption-key\". "+
 			"To store plain text instead, call InitUnencrypted", st, newbucket.ErrNeedsKey, config.GenerateKey())
