@@ -70,10 +70,14 @@ func bucketURL(p *config.Process) string {
 // adviseImport returns instructions for importing the files in etcd's member directory into a bucket.
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
-	if revoked, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, isRevoked); revoked {
-		return fmt.Sprintf("etcd needs them, because %v: cut over into a new prefix, and give this node its own --data-dir", registry.ErrRevoked)
+	found, err := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, surveyTarget)
+	if err != nil {
+		found = targetIsFree // the import will report the bucket's error
 	}
-	if ahead, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, awaitsCutover); ahead {
+	switch found {
+	case targetIsRevoked:
+		return fmt.Sprintf("etcd needs them, because %v: cut over into a new prefix, and give this node its own --data-dir", registry.ErrRevoked)
+	case targetAwaitsCutover:
 		return "etcd needs them until the cutover has ended, so give this node its own --data-dir"
 	}
 	first, keyFlags := server.AdviseKey(p)
@@ -81,23 +85,21 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 		words := advice.Netsyctl("import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check")
 		return text.Command(slices.Concat(words, keyFlags, flags)...)
 	}
-	// No client has seen a later revision than the member that stopped last, so its file needs no jump. A restored snapshot
-	// does, and so may a directory whose WAL can't be read.
-	var noJump []string
-	if served, _ := etcdsnap.HasServed(ctx, member); served {
-		noJump = []string{"--keep-revisions"}
-	}
 	importOwn := func(target ...string) string {
+		// No client has seen a later revision than the member that stopped last, so its file needs no jump. A restored
+		// snapshot does, and so may a directory whose WAL can't be read.
+		if served, _ := etcdsnap.HasServed(ctx, member); served {
+			target = append([]string{"--keep-revisions"}, target...)
+		}
 		return fmt.Sprintf("Stop etcd's clients, then all of its members, and %simport the data once, on the member that stopped last: %s",
-			first, command(append(noJump, target...)...))
+			first, command(target...))
 	}
 	const thenStart = "Then start every member with that NETSY_BUCKET and a new data directory, and keep the old one"
-	// The import will report any error of the bucket.
-	if written, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, (*bucket.State).HasWrites); written {
+	if found == targetHasWrites {
 		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+
 			"snapshot, %simport them into an empty prefix: %s. %s", p.Cluster.Storage.URL(), member, first, command("--bucket", freshURL(p)), thenStart)
 	}
-	if taken, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); taken {
+	if found == targetIsEmptyCluster {
 		return fmt.Sprintf("%s holds an empty cluster, so the import needs another prefix. %s. %s",
 			p.Cluster.Storage.URL(), importOwn("--bucket", freshURL(p)), thenStart)
 	}
@@ -132,22 +134,41 @@ func holdsHistory(state *bucket.State) bool {
 	return state.Has(registry.ClusterKey, objectlog.SnapshotPrefix)
 }
 
-func awaitsCutover(state *bucket.State) bool { return state.Kind() == bucket.CutoverTarget }
+// importTarget is what adviseImport must know of the process's bucket.
+type importTarget int
 
-func isRevoked(state *bucket.State) bool {
-	return state.Document().Cutover.State == registry.CutoverRevoked
+const (
+	targetIsFree importTarget = iota
+	targetIsRevoked
+	targetAwaitsCutover
+	targetHasWrites
+	targetIsEmptyCluster
+)
+
+func surveyTarget(state *bucket.State) importTarget {
+	switch {
+	case state.Document().Cutover.State == registry.CutoverRevoked:
+		return targetIsRevoked
+	case state.Kind() == bucket.CutoverTarget:
+		return targetAwaitsCutover
+	case state.HasWrites():
+		return targetHasWrites
+	case holdsHistory(state):
+		return targetIsEmptyCluster
+	}
+	return targetIsFree
 }
 
-// askBucket answers a question about a bucket. For a missing directory it returns false, and doesn't create it.
-func askBucket(ctx context.Context, s config.Storage, credentialsDir string, question func(*bucket.State) bool) (bool, error) {
+// askBucket answers a question about a bucket. For a missing directory it returns the zero answer, and doesn't create it.
+func askBucket[T any](ctx context.Context, s config.Storage, credentialsDir string, question func(*bucket.State) T) (answer T, err error) {
 	cfg := s.Open()
 	cfg.CredentialsDir = credentialsDir
 	if cfg.MissingDir() {
-		return false, nil
+		return answer, nil
 	}
 	st, err := open.Open(ctx, cfg)
 	if err != nil {
-		return false, err
+		return answer, err
 	}
 	state := bucket.Inspect(ctx, st)
 	return question(state), state.Err()
