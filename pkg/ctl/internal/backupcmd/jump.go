@@ -44,12 +44,13 @@ func NoArgsAfterBump(c *command.Call) error {
 // ChosenJump parses the JumpFlags.
 func ChosenJump(c *command.Call) (JumpChoice, error) {
 	j := JumpChoice{Jump: !c.Bool("keep-revisions"), Past: restore.Past{Revision: record.Revision(c.Int64("above-revision"))}}
-	bump := c.Bool("bump-revision") || c.IsSet("above-revision")
 	switch {
 	case j.Past.Revision < 0:
 		return j, command.WrongUse("--above-revision must not be negative (got %d)", j.Past.Revision)
-	case bump && c.Bool("keep-revisions"):
-		return j, command.WrongUse("--keep-revisions contradicts --bump-revision and --above-revision: give one")
+	case !j.Jump && c.IsSet("above-revision"):
+		return j, command.WrongUse("--keep-revisions contradicts --above-revision: give one")
+	case !j.Jump && c.Bool("bump-revision"):
+		return j, command.WrongUse("--keep-revisions contradicts --bump-revision: give one")
 	}
 	return j, nil
 }
