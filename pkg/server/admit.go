@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
@@ -95,7 +95,7 @@ func (proc *process) decide(ctx context.Context, role keyring.Role) error {
 	if proc.mayStandBy(role) && standing.OthersStandBy(state) {
 		return admission.ErrCutoverPending
 	}
-	settings, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
+	recorded, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
 		return admission.Decide(ctx, state, p)
 	})
 	if errors.Is(err, admission.ErrNoCluster) {
@@ -103,7 +103,7 @@ func (proc *process) decide(ctx context.Context, role keyring.Role) error {
 	} else if err != nil {
 		return err
 	}
-	proc.adoptSettings(policy.Role(role), settings, state.Head() == nil)
+	proc.adoptSettings(settings.Role(role), recorded, state.Head() == nil)
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (proc *process) survey(ctx context.Context) *bucket.State {
 
 // checkAdmission runs the checks that a start and its rehearsal share, around a call of package admission.
 // It sets proc.decision, and returns the cluster's recorded settings.
-func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none policy.Record, err error) {
+func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none settings.Record, err error) {
 	if role != keyring.RoleCompactor {
 		if err := proc.prepareNetwork(ctx); err != nil {
 			return none, err
@@ -128,7 +128,7 @@ func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admi
 	if proc.decision, err = admit(proc.describe(role)); err != nil {
 		return none, err
 	}
-	doc, err := policy.Read(ctx, proc.store)
+	doc, err := settings.Read(ctx, proc.store)
 	if err != nil {
 		return none, err
 	}
@@ -140,9 +140,9 @@ func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admi
 
 // checkElectorName refuses this elector if a running elector has the same name. Without a CA, certificates are stored by name. This
 // process would overwrite the other elector's certificate, and that elector would exit.
-func (proc *process) checkElectorName(ctx context.Context, doc *policy.Document) error {
+func (proc *process) checkElectorName(ctx context.Context, doc *settings.Document) error {
 	address := ""
-	if p := doc.Find(policy.Elector, proc.NodeID); p != nil {
+	if p := doc.Find(settings.Elector, proc.NodeID); p != nil {
 		address = p.Address
 	} else if h, _ := leaderlock.Read(ctx, proc.store, elector.LockKey, proc.Cluster.ClusterID); h.LeaderID == "elector-"+proc.NodeID {
 		address = h.Address // an elector of an earlier version has no report, and shows its address only in the lock

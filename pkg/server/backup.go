@@ -15,7 +15,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
@@ -136,7 +135,7 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	proc.readRecord = policy.ReadMirror                             // the access policy of a copier covers cluster.json, but not the document
+	proc.readRecord = settings.ReadMirror                           // the access policy of a copier covers cluster.json, but not the document
 	if _, err := proc.masterKey(); errors.Is(err, fs.ErrNotExist) { // the key file may appear later
 		return nil, err
 	} else if err != nil {

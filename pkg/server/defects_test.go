@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -51,7 +51,7 @@ func TestFailedFirstStartLeavesNoTestObjects(t *testing.T) {
 			l.Fatalf("the node returned %v, want the bucket's refusal", err)
 		}
 		for _, key := range l.keysIn(st) {
-			if strings.HasPrefix(key, "probe/") && key != policy.Key {
+			if strings.HasPrefix(key, "probe/") && key != settings.Key {
 				l.Errorf("the start left %s, want no test object", key)
 			}
 		}

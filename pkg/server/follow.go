@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/migrate/follow"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -128,7 +128,7 @@ func (proc *process) admitFollower(ctx context.Context, etcd *remote.Client) err
 
 // readWithoutFiles reads the recorded settings of a followed bucket, and marks them as complete. A compactor deletes no history until
 // all nodes have reported their cluster files, but a followed bucket has no nodes.
-func readWithoutFiles(ctx context.Context, st objectstore.Store) (policy.Record, error) {
+func readWithoutFiles(ctx context.Context, st objectstore.Store) (settings.Record, error) {
 	r, err := readDocument(ctx, st)
 	r.Complete = true
 	return r, err

@@ -13,7 +13,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/metric"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/hazard"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -102,7 +101,7 @@ func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
 
 // update judges the jobs by a document that has just been read. While the bucket is unavailable,
 // the metrics keep their values.
-func (j *jobMetrics) update(doc *policy.Document, epoch record.Epoch) {
+func (j *jobMetrics) update(doc *settings.Document, epoch record.Epoch) {
 	if epoch == 0 { // this node is not Primary
 		return
 	}

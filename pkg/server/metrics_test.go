@@ -17,7 +17,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
@@ -56,7 +56,7 @@ func TestMetricsPage(t *testing.T) {
 	if err := r.SetQuota(t.Context(), "tenant", auth.Quota{Bytes: 1}); err != nil {
 		t.Fatal(err)
 	}
-	passed := &policy.Document{LastPass: &policy.Pass{}, Awaited: policy.Awaited{Pass: time.Now()}}
+	passed := &settings.Document{LastPass: &settings.Pass{}, Awaited: settings.Awaited{Pass: time.Now()}}
 	a.d.settings.newJobMetrics(a.node).update(passed, a.node.ActiveEpoch())
 	a.await(t, "netsy_primary_snapshot_revision", "netsy_primary_tenant_quota_bytes", "etcd_network_peer_round_trip_time_seconds")
 	listener := identity.ListenerTLSOptions{CertFile: a.d.TLS.Cert, KeyFile: a.d.TLS.Key, Metrics: a.d.tls}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -17,8 +16,8 @@ import (
 // retention is the compactor.Policy of a process. One compactor at a time may use it.
 type retention struct {
 	proc     *process
-	reported *policy.Pass // the last pass that this compactor has reported
-	unknown  int          // how often the retention was unknown
+	reported *settings.Pass // the last pass that this compactor has reported
+	unknown  int            // how often the retention was unknown
 }
 
 func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, err error) {
@@ -30,7 +29,7 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 		}
 		record, err := proc.readRecord(ctx, proc.store)
 		if err == nil {
-			proc.adoptSettings(policy.Compactor, record, false)
+			proc.adoptSettings(settings.Compactor, record, false)
 		}
 		return err
 	})
@@ -53,10 +52,10 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 }
 
 // readDocument returns the record in a cluster's document.
-func readDocument(ctx context.Context, st objectstore.Store) (policy.Record, error) {
-	doc, err := policy.Read(ctx, st)
+func readDocument(ctx context.Context, st objectstore.Store) (settings.Record, error) {
+	doc, err := settings.Read(ctx, st)
 	if err != nil {
-		return policy.Record{}, err
+		return settings.Record{}, err
 	}
 	return doc.Record, nil
 }
@@ -69,23 +68,23 @@ func (r *retention) Passed(ctx context.Context, result compactor.Result) {
 		result.At.Sub(last.At) < settings.ReportEvery {
 		return
 	}
-	pass := policy.Pass{By: proc.compactorID(), Kind: policy.Service, At: result.At.UTC(), Result: result.Report.String()}
+	pass := settings.Pass{By: proc.compactorID(), Kind: settings.Service, At: result.At.UTC(), Result: result.Report.String()}
 	if result.Err != nil {
 		pass.Result = objectstore.Message(result.Err)
 	}
-	_, err := proc.settings.sync(ctx, func(doc *policy.Document) {
-		previous := cmp.Or(doc.LastPass, &policy.Pass{})
+	_, err := proc.settings.sync(ctx, func(doc *settings.Document) {
+		previous := cmp.Or(doc.LastPass, &settings.Pass{})
 		if previous.At.Equal(pass.At) { // an earlier attempt has succeeded
 			return
 		}
 		every := max(proc.options.Interval, settings.ReportEvery)
 		switch {
 		case proc.WithCompactor:
-			pass.Kind = policy.BuiltIn
-		case proc.scheduled && previous.Kind == policy.Scheduled:
-			pass.Kind, every = policy.Scheduled, settings.Schedule(proc.options.Interval, previous.At, pass.At)
+			pass.Kind = settings.BuiltIn
+		case proc.scheduled && previous.Kind == settings.Scheduled:
+			pass.Kind, every = settings.Scheduled, settings.Schedule(proc.options.Interval, previous.At, pass.At)
 		case proc.scheduled:
-			pass.Kind, every = policy.Scheduled, settings.Schedule(proc.options.Interval, time.Time{}, pass.At)
+			pass.Kind, every = settings.Scheduled, settings.Schedule(proc.options.Interval, time.Time{}, pass.At)
 		}
 		pass.Every = int64(every.Seconds())
 		if result.Err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/bucket/hazard"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/bucket/trust"
@@ -79,7 +79,7 @@ type process struct {
 
 	scheduled bool // the process makes one pass and exits, as it does when a timer starts it
 	// readRecord is set for a compactor that must not write to the cluster's bucket.
-	readRecord func(context.Context, objectstore.Store) (policy.Record, error)
+	readRecord func(context.Context, objectstore.Store) (settings.Record, error)
 
 	handoff snapshot.Handoff // passes a new snapshot from the compactor to the bucket's check and the copier, which then needn't download it
 

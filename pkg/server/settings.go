@@ -13,7 +13,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/bucket/hazard"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -48,8 +47,8 @@ type settingsSync struct {
 	// testing/synctest doesn't advance its clock while a goroutine waits for a mutex.
 	turn chan struct{}
 
-	self     policy.Process
-	record   policy.Record
+	self     settings.Process
+	record   settings.Record
 	founding bool // the process started before its cluster existed, and has not reported yet
 }
 
@@ -66,13 +65,13 @@ func (s *settingsSync) lock() (unlock func()) {
 func (s *settingsSync) cluster() *config.Cluster { return cmp.Or(s.current.Load(), s.own.Cluster) }
 
 // recorded returns the process's report, and the record in use.
-func (s *settingsSync) recorded() (policy.Process, policy.Record) {
+func (s *settingsSync) recorded() (settings.Process, settings.Record) {
 	defer s.lock()()
 	return s.self, s.record
 }
 
 // adoptSettings takes the record with which the process starts.
-func (proc *process) adoptSettings(role policy.Role, r policy.Record, founding bool) {
+func (proc *process) adoptSettings(role settings.Role, r settings.Record, founding bool) {
 	self, conflicts := settings.Start(proc.Process, role, r)
 	for _, c := range conflicts {
 		proc.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
@@ -83,17 +82,17 @@ func (proc *process) adoptSettings(role policy.Role, r policy.Record, founding b
 		self.Health = proc.BindHealth
 	}
 	self.WantsCopy = proc.Cluster.Backup.Bucket != ""
-	if role != policy.Node {
+	if role != settings.Node {
 		self.Version = version.String()
 	}
-	if role == policy.Elector {
+	if role == settings.Elector {
 		self.Address = proc.AdvertiseElection
 	}
 	if proc.WithElector {
-		self.BuiltIn = append(self.BuiltIn, policy.Elector)
+		self.BuiltIn = append(self.BuiltIn, settings.Elector)
 	}
 	if proc.WithCompactor {
-		self.BuiltIn = append(self.BuiltIn, policy.Compactor)
+		self.BuiltIn = append(self.BuiltIn, settings.Compactor)
 	}
 	self.Scheduled = proc.scheduled
 	if proc.scheduled { // one report stands for all runs, whose host names may differ
@@ -102,14 +101,14 @@ func (proc *process) adoptSettings(role policy.Role, r policy.Record, founding b
 	proc.settings.adopt(self, r, founding)
 }
 
-func (s *settingsSync) adopt(self policy.Process, r policy.Record, founding bool) {
+func (s *settingsSync) adopt(self settings.Process, r settings.Record, founding bool) {
 	defer s.lock()()
 	s.self, s.founding = self, founding
 	s.useRecordLocked(r)
 }
 
 // useRecordLocked makes r the record in use. The caller must hold the lock.
-func (s *settingsSync) useRecordLocked(r policy.Record) {
+func (s *settingsSync) useRecordLocked(r settings.Record) {
 	before, now := s.cluster(), settings.Follow(s.own.Cluster, s.self, r)
 	for _, path := range config.SharedFields() {
 		if before.Get(path) != now.Get(path) {
@@ -124,32 +123,32 @@ func (s *settingsSync) useRecordLocked(r policy.Record) {
 // sync updates the settings document in the bucket. It stores this process's report, recomputes the cluster's settings from
 // the cluster files that the running processes have reported, and then uses the result. also may be nil, or make further changes
 // to the document first.
-func (s *settingsSync) sync(ctx context.Context, also func(*policy.Document)) (*policy.Document, error) {
+func (s *settingsSync) sync(ctx context.Context, also func(*settings.Document)) (*settings.Document, error) {
 	hazards := s.hazards.Check(ctx)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	defer s.lock()()
 	s.self.Hazards = hazards
-	if s.self.Role != policy.Node && time.Since(s.self.Seen) >= settings.ReportEvery {
+	if s.self.Role != settings.Node && time.Since(s.self.Seen) >= settings.ReportEvery {
 		s.self.Seen = time.Now().UTC()
 	}
-	doc, err := policy.Update(ctx, s.store(), func(doc *policy.Document) (err error) {
+	doc, err := settings.Update(ctx, s.store(), func(doc *settings.Document) (err error) {
 		if doc.Seq < s.record.Seq { // the bucket has lost the record
 			doc.Seq, doc.Values, doc.Complete = s.record.Seq, s.record.Values, false
 		}
-		doc.Forget(func(p policy.Process) bool { return settings.Gone(p, time.Now()) })
+		doc.Forget(func(p settings.Process) bool { return settings.Gone(p, time.Now()) })
 		if also != nil {
 			also(doc)
 		}
 		if s.own.TrustsBucket() { // names are unique, so one at another address is this process's predecessor
-			doc.Forget(func(p policy.Process) bool { return p.String() == s.self.String() })
+			doc.Forget(func(p settings.Process) bool { return p.String() == s.self.String() })
 		}
 		doc.Report(s.self)
-		running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p policy.Process) bool {
+		running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p settings.Process) bool {
 			return p.Scheduled && !s.self.Scheduled
 		})
 		doc.Record = settings.Settle(doc.Record, running, s.founding)
-		if !doc.Complete && s.self.Role == policy.Node {
+		if !doc.Complete && s.self.Role == settings.Node {
 			doc.Complete, err = s.allNodesReport(ctx, doc)
 		}
 		doc.Awaited = settings.Await(doc, time.Now().UTC())
@@ -164,9 +163,9 @@ func (s *settingsSync) sync(ctx context.Context, also func(*policy.Document)) (*
 }
 
 // allNodesReport reports whether every registered node has reported its settings.
-func (s *settingsSync) allNodesReport(ctx context.Context, doc *policy.Document) (bool, error) {
+func (s *settingsSync) allNodesReport(ctx context.Context, doc *settings.Document) (bool, error) {
 	nodes, _, err := registry.New(s.store(), s.own.Cluster.ClusterID).NewNodeList().Refresh(ctx)
-	silent := func(n registry.Node) bool { return doc.Find(policy.Node, n.NodeID) == nil }
+	silent := func(n registry.Node) bool { return doc.Find(settings.Node, n.NodeID) == nil }
 	return err == nil && !slices.ContainsFunc(nodes, silent), err
 }
 
@@ -194,7 +193,7 @@ func (s *settingsSync) follow(ctx context.Context, n *node.Node) error {
 		}
 		synced = max(synced, epoch)
 		jobs.readCopy(ctx, epoch) // first: if this read is denied, the successful request below keeps the bucket from counting as unavailable
-		doc, err := s.sync(ctx, func(doc *policy.Document) { duties.forgetAbsent(doc, epoch) })
+		doc, err := s.sync(ctx, func(doc *settings.Document) { duties.forgetAbsent(doc, epoch) })
 		if err == nil {
 			jobs.update(doc, epoch)
 			err = duties.mirror(ctx, doc.Record, epoch)
@@ -219,19 +218,19 @@ type primaryDuties struct {
 	absent map[string]time.Time // since when each node with a report has been no member
 
 	mirroredIn record.Epoch
-	mirrored   policy.Record
+	mirrored   settings.Record
 }
 
 // forgetAbsent removes the reports of nodes that have left the cluster.
-func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
+func (p *primaryDuties) forgetAbsent(doc *settings.Document, epoch record.Epoch) {
 	before := p.absent
 	p.absent = map[string]time.Time{}
 	if epoch == 0 { // this node is not Primary
 		return
 	}
 	members := p.node.ClusterState().GetMembers()
-	doc.Forget(func(x policy.Process) bool {
-		if x.Role != policy.Node || slices.ContainsFunc(members, func(m *pb.Member) bool { return m.NodeId == x.Name }) {
+	doc.Forget(func(x settings.Process) bool {
+		if x.Role != settings.Node || slices.ContainsFunc(members, func(m *pb.Member) bool { return m.NodeId == x.Name }) {
 			return false
 		}
 		p.absent[x.Name] = cmp.Or(before[x.Name], time.Now())
@@ -240,7 +239,7 @@ func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
 }
 
 // mirror copies the record into cluster.json.
-func (p *primaryDuties) mirror(ctx context.Context, r policy.Record, epoch record.Epoch) error {
+func (p *primaryDuties) mirror(ctx context.Context, r settings.Record, epoch record.Epoch) error {
 	isPrimary := epoch != 0
 	isMirrored := epoch == p.mirroredIn && r.Equal(p.mirrored)
 	if !isPrimary || isMirrored {
@@ -263,7 +262,7 @@ func (s *settingsSync) withdrawReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
 	defer s.lock()()
-	_, err := policy.Update(ctx, s.store(), func(doc *policy.Document) error {
+	_, err := settings.Update(ctx, s.store(), func(doc *settings.Document) error {
 		doc.Forget(s.self.Is)
 		return nil
 	})

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -64,8 +64,8 @@ func (l *lan) history(st, upTo objectstore.Store) (size int64) {
 }
 
 func (l *lan) set(st objectstore.Store, path, value string) {
-	_, err := policy.Update(l.Context(), st, func(d *policy.Document) error {
-		d.Put(path, policy.Value{Value: value, From: policy.Command})
+	_, err := settings.Update(l.Context(), st, func(d *settings.Document) error {
+		d.Put(path, settings.Value{Value: value, From: settings.Command})
 		return nil
 	})
 	l.must(err)
@@ -96,11 +96,11 @@ func TestRecordedRetentionIsKept(t *testing.T) {
 			{"a replacement without the file", false, func(st objectstore.Store) { runs("b", st, nil) }},
 			{"the same node without the file", false, func(st objectstore.Store) { runs("a", st, nil) }},
 			{"the document was deleted", false, func(st objectstore.Store) {
-				l.must(st.Delete(l.Context(), policy.Key, objectstore.Always()))
+				l.must(st.Delete(l.Context(), settings.Key, objectstore.Always()))
 				l.compactOnce(st, nil)
 			}},
 			{"only earlier versions have run", false, func(st objectstore.Store) {
-				l.must(st.Delete(l.Context(), policy.Key, objectstore.Always()))
+				l.must(st.Delete(l.Context(), settings.Key, objectstore.Always()))
 				_, err := registry.New(st, config.DefaultClusterID).UpdateCluster(l.Context(), func(c *registry.Cluster) error {
 					c.SetSettings(nil)
 					return nil
@@ -132,19 +132,19 @@ func TestCopiesAndMovesCarryTheSettings(t *testing.T) {
 		l.set(st, "quota_mb", "7")
 		time.Sleep(settingsEvery + time.Second)
 		h.stop()
-		want, err := policy.Read(ctx, st)
+		want, err := settings.Read(ctx, st)
 		l.must(err)
 
 		copier := backup.New(backup.Options{Source: st, Copy: second, ClusterID: config.DefaultClusterID})
 		l.must(copier.Pass(ctx)) // it reads only cluster.json
-		if got, err := policy.ReadCopy(ctx, second); err != nil || len(got.Values) != 3 || !maps.Equal(got.Values, want.Values) {
+		if got, err := settings.ReadCopy(ctx, second); err != nil || len(got.Values) != 3 || !maps.Equal(got.Values, want.Values) {
 			l.Errorf("the copy has %v (%v), want %v", got.Values, err, want.Values)
 		}
 
 		l.set(st, "quota_mb", "8") // no Primary runs to mirror it
 		_, err = (&backup.Mover{Copier: copier, Step: func(string, ...any) {}}).Move(ctx)
 		l.must(err)
-		if got, err := policy.Read(ctx, second); err != nil || len(got.Values) != 3 || got.Values["quota_mb"].Value != "8" {
+		if got, err := settings.Read(ctx, second); err != nil || len(got.Values) != 3 || got.Values["quota_mb"].Value != "8" {
 			l.Errorf("the new bucket has %+v (%v), want the file's two settings and a quota of 8", got, err)
 		}
 	})
@@ -251,7 +251,7 @@ func TestAReplacedMachineLosesItsSay(t *testing.T) {
 		old.stop()
 		l.start(l.node("new", st, map[string]string{})).put("v")
 		for _, want := range []string{"5", ""} {
-			if doc, err := policy.Read(l.Context(), st); err != nil || doc.Values["quota_mb"].Value != want {
+			if doc, err := settings.Read(l.Context(), st); err != nil || doc.Values["quota_mb"].Value != want {
 				l.Errorf("got %+v (%v), want a quota of %q", doc, err, want)
 			}
 			time.Sleep(absentAfter + 2*settingsEvery)

@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -79,7 +79,7 @@ func (c *Copier) resume(ctx context.Context) error {
 	}
 	if len(files) > 0 {
 		err = c.extend(ctx, end, files)
-	} else if cluster, unread := c.cluster(ctx); unread != nil || c.lacksSettings(policy.Mirrored(&cluster)) {
+	} else if cluster, unread := c.cluster(ctx); unread != nil || c.lacksSettings(settings.Mirrored(&cluster)) {
 		err = errUnsure
 	}
 	if err == nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -89,7 +89,7 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 	if err := c.probe(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.copySettings(ctx, policy.Mirrored(&cluster)); err != nil {
+	if err := c.copySettings(ctx, settings.Mirrored(&cluster)); err != nil {
 		return nil, err
 	}
 	return s, s.copyKeyring(ctx)

@@ -3,12 +3,12 @@ package backup
 import (
 	"context"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // copySettings stores a version of the cluster's settings in the copy, for a restore from it.
-func (c *Copier) copySettings(ctx context.Context, r policy.Record) error {
+func (c *Copier) copySettings(ctx context.Context, r settings.Record) error {
 	if !c.lacksSettings(r) {
 		return nil
 	}
@@ -23,13 +23,13 @@ func (c *Copier) copySettings(ctx context.Context, r policy.Record) error {
 	return err
 }
 
-func (c *Copier) lacksSettings(r policy.Record) bool { return r.Seq > c.settingsSeq.Load() }
+func (c *Copier) lacksSettings(r settings.Record) bool { return r.Seq > c.settingsSeq.Load() }
 
 // currentSettings reads the source's settings from their document, which may be ahead of
 // cluster.json. That takes an operator's permissions.
-func (c *Copier) currentSettings(ctx context.Context) (r policy.Record, err error) {
+func (c *Copier) currentSettings(ctx context.Context) (r settings.Record, err error) {
 	err = retry.Request(ctx, func() error {
-		doc, err := policy.Read(ctx, c.o.Source)
+		doc, err := settings.Read(ctx, c.o.Source)
 		if err == nil {
 			r = doc.Record
 		}
@@ -45,7 +45,7 @@ func (m *Mover) moveSettings(ctx context.Context) error {
 		return err
 	}
 	return retry.Request(ctx, func() error {
-		_, err := policy.Update(ctx, m.o.Copy, func(doc *policy.Document) error {
+		_, err := settings.Update(ctx, m.o.Copy, func(doc *settings.Document) error {
 			if doc.Seq < r.Seq {
 				doc.Seq, doc.Values = r.Seq, r.Values
 			}

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 )
 
-// Settings returns the copy of the cluster's settings, which package policy defines, or nil.
+// Settings returns the copy of the cluster's settings, which package settings defines, or nil.
 // Earlier versions keep the field, and ignore it.
 func (c *Cluster) Settings() json.RawMessage { return c.raw["settings"] }
 

@@ -3,18 +3,17 @@ package settings
 import (
 	"slices"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Difference is a setting in which a process departs from its cluster.
 type Difference struct {
-	Role    policy.Role `json:"role"`
-	Name    string      `json:"name"`
-	Setting string      `json:"setting"`
-	Value   string      `json:"value"`   // the process's
-	Cluster string      `json:"cluster"` // the cluster's
-	Cause   Cause       `json:"cause"`
+	Role    Role   `json:"role"`
+	Name    string `json:"name"`
+	Setting string `json:"setting"`
+	Value   string `json:"value"`   // the process's
+	Cluster string `json:"cluster"` // the cluster's
+	Cause   Cause  `json:"cause"`
 
 	AfterRestart string `json:"after_restart,omitempty"` // set if the cause is ByStart
 }
@@ -31,7 +30,7 @@ const (
 // Differences lists where the running processes depart from the record, from each other, or from
 // what a restart would give them. A value that all its users share, such as the same flag on each,
 // is no difference unless a command or a present file asks for another.
-func Differences(r policy.Record, running []policy.Process) (all []Difference) {
+func Differences(r Record, running []Process) (all []Difference) {
 	leftovers := Leftovers(r, running)
 	for _, p := range running {
 		restarted, _ := Restart(p, r)
@@ -43,7 +42,7 @@ func Differences(r policy.Record, running []policy.Process) (all []Difference) {
 			d.Value, d.Cause = wanted(p, restarted, r, path)
 			_, recorded := r.Values[path]
 			binding := recorded && !slices.Contains(leftovers, path)
-			disputed := slices.ContainsFunc(running, func(o policy.Process) bool {
+			disputed := slices.ContainsFunc(running, func(o Process) bool {
 				return Uses(o, path) && Effective(o, r, path) != d.Value
 			})
 			switch {
@@ -60,12 +59,12 @@ func Differences(r policy.Record, running []policy.Process) (all []Difference) {
 
 // Leftovers lists the settings, apart from the retention, that are recorded from a file that no
 // running process has any more.
-func Leftovers(r policy.Record, running []policy.Process) (paths []string) {
+func Leftovers(r Record, running []Process) (paths []string) {
 	for _, path := range config.SharedFields() {
 		v, recorded := r.Values[path]
-		fromFile := recorded && v.From != policy.Command && v.Value != Default(path)
-		inFile := slices.ContainsFunc(running, func(p policy.Process) bool { return p.File[path] == v.Value })
-		used := slices.ContainsFunc(running, func(p policy.Process) bool { return Uses(p, path) })
+		fromFile := recorded && v.From != Command && v.Value != Default(path)
+		inFile := slices.ContainsFunc(running, func(p Process) bool { return p.File[path] == v.Value })
+		used := slices.ContainsFunc(running, func(p Process) bool { return Uses(p, path) })
 		if fromFile && !inFile && used && !IsRetention(path) {
 			paths = append(paths, path)
 		}
@@ -75,12 +74,12 @@ func Leftovers(r policy.Record, running []policy.Process) (paths []string) {
 
 // Wanted is like Effective, but returns a process's own retention even if a longer one applies. A
 // cause other than ByStart has a meaning only if the value is not the cluster's.
-func Wanted(p policy.Process, r policy.Record, path string) (string, Cause) {
+func Wanted(p Process, r Record, path string) (string, Cause) {
 	restarted, _ := Restart(p, r)
 	return wanted(p, restarted, r, path)
 }
 
-func wanted(p, restarted policy.Process, r policy.Record, path string) (string, Cause) {
+func wanted(p, restarted Process, r Record, path string) (string, Cause) {
 	own, isOwn := p.Own[path]
 	value := Effective(p, r, path)
 	switch {

@@ -1,9 +1,6 @@
-// Package settings decides which settings a cluster records, and which ones each of its processes
-// uses. All its rules are pure functions. See DESIGN.md.
 package settings
 
 import (
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -14,7 +11,7 @@ var defaults = config.BucketDefaults()
 func Default(path string) string { return defaults.Get(path) }
 
 // Of returns the cluster's value of a setting.
-func Of(r policy.Record, path string) string {
+func Of(r Record, path string) string {
 	if v, ok := r.Values[path]; ok {
 		return v.Value
 	}
@@ -36,8 +33,8 @@ func Shortens(path, from, to string) bool {
 }
 
 // Uses reports whether a setting matters to a process.
-func Uses(p policy.Process, path string) bool {
+func Uses(p Process, path string) bool {
 	users := config.TraitsOf(path).UsedBy
-	uses := func(role policy.Role, as config.Roles) bool { return p.Has(role) && users&as != 0 }
-	return uses(policy.Node, config.Nodes) || uses(policy.Elector, config.Electors) || uses(policy.Compactor, config.Compactors)
+	uses := func(role Role, as config.Roles) bool { return p.Has(role) && users&as != 0 }
+	return uses(Node, config.Nodes) || uses(Elector, config.Electors) || uses(Compactor, config.Compactors)
 }

@@ -4,14 +4,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Start returns the settings in the report of a process that starts in a cluster with record r, and
 // the conflicts because of which it can't take some recorded values.
-func Start(p *config.Process, role policy.Role, r policy.Record) (policy.Process, []config.Conflict) {
-	self := policy.Process{Role: role, File: p.FileSettings, Unedited: p.UneditedFile, Own: map[string]string{}}
+func Start(p *config.Process, role Role, r Record) (Process, []config.Conflict) {
+	self := Process{Role: role, File: p.FileSettings, Unedited: p.UneditedFile, Own: map[string]string{}}
 	for _, path := range config.SharedFields() {
 		_, inFile := p.FileSettings[path]
 		own := p.Cluster.Get(path)
@@ -23,7 +22,7 @@ func Start(p *config.Process, role policy.Role, r policy.Record) (policy.Process
 }
 
 // Restart is like Start, for a process whose file and flags are those in its report.
-func Restart(p policy.Process, r policy.Record) (_ policy.Process, conflicts []config.Conflict) {
+func Restart(p Process, r Record) (_ Process, conflicts []config.Conflict) {
 	p.Taken = map[string]string{}
 	for path, v := range r.Values {
 		_, isOwn := p.Own[path]
@@ -46,9 +45,9 @@ func Restart(p policy.Process, r policy.Record) (_ policy.Process, conflicts []c
 }
 
 // inherits reports whether a process takes a recorded value for a setting that it doesn't set itself.
-func inherits(p policy.Process, path string, v policy.Value) bool {
+func inherits(p Process, path string, v Value) bool {
 	switch {
-	case v.From == policy.Command, IsRetention(path):
+	case v.From == Command, IsRetention(path):
 		return true
 	case p.File != nil: // if its own role's files gave the value, the operator has removed it
 		return v.From != p.Role && !v.Shared
@@ -60,7 +59,7 @@ func inherits(p policy.Process, path string, v policy.Value) bool {
 
 // Follow returns the settings that a process uses while the record is r. own holds the process's
 // own settings, and is not changed.
-func Follow(own *config.Cluster, p policy.Process, r policy.Record) *config.Cluster {
+func Follow(own *config.Cluster, p Process, r Record) *config.Cluster {
 	c := *own
 	for _, path := range config.SharedFields() {
 		if v := Effective(p, r, path); v != c.Get(path) {
@@ -72,7 +71,7 @@ func Follow(own *config.Cluster, p policy.Process, r policy.Record) *config.Clus
 
 // Effective returns the value of a setting that a process uses while the record is r. That is its
 // own, or else the one that it inherits. For the retention it is the longer of the two.
-func Effective(p policy.Process, r policy.Record, path string) string {
+func Effective(p Process, r Record, path string) string {
 	own, isOwn := p.Own[path]
 	v, recorded := r.Values[path]
 	switch cluster := Of(r, path); {
@@ -91,7 +90,7 @@ func Effective(p policy.Process, r policy.Record, path string) string {
 
 // KnowsRetention reports whether a process may delete history. It may not while the retention could
 // be in the file of a node that doesn't report, or while it can't read the recorded retention.
-func KnowsRetention(p policy.Process, r policy.Record) bool {
+func KnowsRetention(p Process, r Record) bool {
 	for _, path := range config.SharedFields() {
 		if IsRetention(path) && new(config.Cluster).Set(path, Of(r, path)) != nil {
 			return false

@@ -3,8 +3,6 @@ package settings
 import (
 	"cmp"
 	"time"
-
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 )
 
 // JobState is the condition of the compactor's passes, or of the copy. Status and the alerts share it.
@@ -22,10 +20,10 @@ const (
 const firstRunBy = 30 * time.Minute
 
 // Await returns the document's Awaited, brought up to date with its reports.
-func Await(doc *policy.Document, now time.Time) (a policy.Awaited) {
+func Await(doc *Document, now time.Time) (a Awaited) {
 	var nodeCompacts, nodeCopies, copyWanted bool
 	for _, p := range doc.Processes {
-		builtIn := p.Role == policy.Node && p.Has(policy.Compactor)
+		builtIn := p.Role == Node && p.Has(Compactor)
 		nodeCompacts = nodeCompacts || builtIn
 		nodeCopies = nodeCopies || (builtIn && p.WantsCopy)
 		copyWanted = copyWanted || p.WantsCopy
@@ -42,7 +40,7 @@ func Await(doc *policy.Document, now time.Time) (a policy.Awaited) {
 	return a
 }
 
-// Unreported returns the state of a job that has reported no run. awaited is from policy.Awaited.
+// Unreported returns the state of a job that has reported no run. awaited is from Awaited.
 func Unreported(awaited, now time.Time) JobState {
 	if !awaited.IsZero() && now.Sub(awaited) > firstRunBy {
 		return JobNeverRan
@@ -51,14 +49,14 @@ func Unreported(awaited, now time.Time) JobState {
 }
 
 // PassState returns the state of the compactors outside the nodes. The last pass may be nil.
-func PassState(last *policy.Pass, awaited, now time.Time) JobState {
+func PassState(last *Pass, awaited, now time.Time) JobState {
 	switch {
 	case last == nil:
 		return Unreported(awaited, now)
 	// A compactor that keeps running tries again within a minute, so one failure means little.
-	case last.Failures > 1, last.Failures == 1 && last.Kind == policy.Scheduled:
+	case last.Failures > 1, last.Failures == 1 && last.Kind == Scheduled:
 		return JobFailed
-	case last.Kind == policy.BuiltIn:
+	case last.Kind == BuiltIn:
 		return Unreported(cmp.Or(awaited, last.At.Add(firstRunBy)), now) // 0.6.0 records no awaited
 	case Overdue(now.Sub(last.At), time.Duration(last.Every)*time.Second):
 		return JobOverdue

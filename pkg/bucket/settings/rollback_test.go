@@ -9,7 +9,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -27,9 +26,9 @@ var choices = map[string][]string{
 // fleet is a cluster whose machines get one cluster file, or lack it.
 type fleet struct {
 	*rapid.T
-	record   policy.Record
+	record   Record
 	machines []config.Process // as of each one's last start
-	running  []policy.Process
+	running  []Process
 	files    []map[string]string // every version of the file; the last is the present one
 	commands map[string]string
 	serial   int
@@ -53,7 +52,7 @@ func (f *fleet) start(i int) {
 	for path := range choices {
 		_, inFile := p.File[path]
 		reverted := p.File != nil && old.File[path] == before.Values[path].Value
-		nodeWithFile := p.File != nil && p.Role == policy.Node
+		nodeWithFile := p.File != nil && p.Role == Node
 		risky := path == "durability.window" || path == "durability.accept_quorum_loss_after"
 		want := cmp.Or(p.File[path], f.commands[path], Default(path))
 		switch {
@@ -100,7 +99,7 @@ func TestRollbacks(t *testing.T) {
 		f := &fleet{T: t, files: []map[string]string{{}}, commands: map[string]string{}}
 		f.record.Complete = true
 		f.running = processes("", layouts.Draw(t, "layout"))
-		f.running[0].BuiltIn = []policy.Role{policy.Elector, policy.Compactor}
+		f.running[0].BuiltIn = []Role{Elector, Compactor}
 		f.machines = make([]config.Process, len(f.running))
 		var all []int
 		for i := range f.running {
@@ -134,12 +133,12 @@ func TestRollbacks(t *testing.T) {
 			"set": func(t *rapid.T) {
 				path := paths.Draw(t, "path")
 				f.commands[path] = rapid.SampledFrom(choices[path]).Draw(t, "value")
-				f.record.Put(path, policy.Value{Value: f.commands[path], From: policy.Command})
+				f.record.Put(path, Value{Value: f.commands[path], From: Command})
 			},
 			"unset": func(t *rapid.T) {
 				path := paths.Draw(t, "path")
 				delete(f.commands, path)
-				f.record.Put(path, policy.Value{})
+				f.record.Put(path, Value{})
 				f.record = Settle(f.record, f.running, false)
 			},
 		})
@@ -149,7 +148,7 @@ func TestRollbacks(t *testing.T) {
 func TestAFileInheritsFromOtherRoles(t *testing.T) {
 	const path = "heartbeat_interval"
 	running := processes(path, "node=100ms elector=.")
-	r := Settle(policy.Record{Complete: true}, running, false)
+	r := Settle(Record{Complete: true}, running, false)
 	elector, _ := Restart(running[1], r)
 	if got := Effective(elector, r, path); got != "100ms" {
 		t.Errorf("the elector has %s, want the nodes' 100ms", got)

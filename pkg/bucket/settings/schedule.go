@@ -2,8 +2,6 @@ package settings
 
 import (
 	"time"
-
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 )
 
 const (
@@ -22,12 +20,12 @@ const (
 func Overdue(since, every time.Duration) bool { return since > 2*every+time.Minute }
 
 // Gone reports whether a process that is not a node has stopped reporting.
-func Gone(p policy.Process, now time.Time) bool {
+func Gone(p Process, now time.Time) bool {
 	every := ReportEvery
 	if p.Scheduled {
 		every = firstGap
 	}
-	return p.Role != policy.Node && Overdue(now.Sub(p.Seen), every)
+	return p.Role != Node && Overdue(now.Sub(p.Seen), every)
 }
 
 // Schedule returns the expected time between the runs of a process that a timer starts. declared is

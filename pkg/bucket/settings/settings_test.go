@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -21,10 +20,10 @@ const (
 )
 
 // processes parses a list such as "node=720h node=- compactor=.".
-func processes(path, list string) (all []policy.Process) {
+func processes(path, list string) (all []Process) {
 	for i, word := range strings.Fields(list) {
 		role, value, _ := strings.Cut(word, "=")
-		p := policy.Process{Role: policy.Role(role), Name: fmt.Sprint(i)}
+		p := Process{Role: Role(role), Name: fmt.Sprint(i)}
 		if value == silent {
 			p.File = map[string]string{}
 		} else if value != noFile {
@@ -37,10 +36,10 @@ func processes(path, list string) (all []policy.Process) {
 }
 
 // recordOf parses a record such as "node=720h", or "" for an empty one.
-func recordOf(path, text string, complete bool) policy.Record {
-	r := policy.Record{Complete: complete}
+func recordOf(path, text string, complete bool) Record {
+	r := Record{Complete: complete}
 	from, value, _ := strings.Cut(text, "=")
-	r.Put(path, policy.Value{Value: value, From: policy.Role(from)})
+	r.Put(path, Value{Value: value, From: Role(from)})
 	return r
 }
 
@@ -75,7 +74,7 @@ func TestSettle(t *testing.T) {
 }
 
 // everyCluster calls try with every record and every choice of files for four processes.
-func everyCluster(try func(r policy.Record, running []policy.Process, founding bool)) {
+func everyCluster(try func(r Record, running []Process, founding bool)) {
 	lists := []string{""}
 	for _, role := range []string{"node", "node", "elector", "compactor"} {
 		for _, list := range slices.Clone(lists) {
@@ -95,7 +94,7 @@ func everyCluster(try func(r policy.Record, running []policy.Process, founding b
 
 func TestOnlyAgreementShortensTheRetention(t *testing.T) {
 	shortened := 0
-	everyCluster(func(r policy.Record, running []policy.Process, founding bool) {
+	everyCluster(func(r Record, running []Process, founding bool) {
 		next := r
 		next.Put(window, settle(r, running, founding, window))
 		if again := settle(next, running, false, window); again.Value != next.Values[window].Value {
@@ -106,12 +105,12 @@ func TestOnlyAgreementShortensTheRetention(t *testing.T) {
 			return
 		}
 		shortened++
-		objects := func(p policy.Process) bool {
+		objects := func(p Process) bool {
 			v, ok := p.File[window]
-			return ok && v != Of(next, window) || p.File == nil && (p.Role == policy.Node || p.Role == old.From)
+			return ok && v != Of(next, window) || p.File == nil && (p.Role == Node || p.Role == old.From)
 		}
-		isNode := func(p policy.Process) bool { return p.Role == policy.Node }
-		if old.From == policy.Command || !r.Complete || slices.ContainsFunc(running, objects) || !slices.ContainsFunc(running, isNode) {
+		isNode := func(p Process) bool { return p.Role == Node }
+		if old.From == Command || !r.Complete || slices.ContainsFunc(running, objects) || !slices.ContainsFunc(running, isNode) {
 			t.Fatalf("%v with %+v became %v, want no shorter retention", r, running, next)
 		}
 	})
@@ -121,7 +120,7 @@ func TestOnlyAgreementShortensTheRetention(t *testing.T) {
 }
 
 func TestNoProcessKeepsLessThanIsRecorded(t *testing.T) {
-	everyCluster(func(r policy.Record, running []policy.Process, _ bool) {
+	everyCluster(func(r Record, running []Process, _ bool) {
 		for _, p := range running {
 			v, recorded := r.Values[window]
 			got := Effective(p, r, window)
@@ -150,27 +149,27 @@ func TestKnowsRetention(t *testing.T) {
 }
 
 func TestStart(t *testing.T) {
-	var r policy.Record
+	var r Record
 	for path, v := range map[string]string{
 		quota: "9", "replication.quorum": "0", "etcd_api": "kubernetes", "compaction_retention": "1h", "unknown": "1",
 		"heartbeat_interval": "2s", "elector.primary_prior_timeout": "10s", "replication.quorum_timeout": "soon",
 	} {
-		r.Put(path, policy.Value{Value: v, From: policy.Command})
+		r.Put(path, Value{Value: v, From: Command})
 	}
 	p := &config.Process{
 		Cluster:      config.BucketDefaults(),
 		FileSettings: map[string]string{quota: "0", "elector.primary_prior_timeout": "2s"},
 		Overrides:    []string{"replication.quorum"},
 	}
-	self, conflicts := Start(p, policy.Node, r)
+	self, conflicts := Start(p, Node, r)
 	want := *p.Cluster
 	want.EtcdAPI, want.CompactionRetention = config.APIKubernetes, time.Hour
 	if got := Follow(p.Cluster, self, r); *got != want || len(conflicts) != 1 {
 		t.Errorf("got %+v and the conflicts %v, want %+v and one conflict", *got, conflicts, want)
 	}
 
-	r.Put("etcd_api", policy.Value{})
-	r.Put("compaction_retention", policy.Value{})
+	r.Put("etcd_api", Value{})
+	r.Put("compaction_retention", Value{})
 	want.CompactionRetention = 0
 	if got := Follow(p.Cluster, self, r); *got != want {
 		t.Errorf("after a change: got %+v, want %+v", *got, want)

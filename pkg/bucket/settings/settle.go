@@ -3,13 +3,12 @@ package settings
 import (
 	"slices"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Settle returns the record after the cluster files of the running processes have been taken into
 // account. founding is true if the caller started before the cluster existed.
-func Settle(r policy.Record, running []policy.Process, founding bool) policy.Record {
+func Settle(r Record, running []Process, founding bool) Record {
 	for _, path := range config.SharedFields() {
 		v := settle(r, running, founding, path)
 		v.Shared = shared(running, path, r.Values[path], v)
@@ -19,35 +18,35 @@ func Settle(r policy.Record, running []policy.Process, founding bool) policy.Rec
 }
 
 // shared reports whether the files of both nodes and electors have had v, which replaces old.
-func shared(running []policy.Process, path string, old, v policy.Value) bool {
-	if v.Value == "" || v.From == policy.Command || Live(path) { // electors use no live setting
+func shared(running []Process, path string, old, v Value) bool {
+	if v.Value == "" || v.From == Command || Live(path) { // electors use no live setting
 		return false
 	}
-	had := func(role policy.Role) bool {
+	had := func(role Role) bool {
 		earlier := old.Value == v.Value && (old.Shared || old.From == role)
-		return earlier || slices.ContainsFunc(running, func(p policy.Process) bool {
+		return earlier || slices.ContainsFunc(running, func(p Process) bool {
 			return p.Role == role && p.File[path] == v.Value
 		})
 	}
-	return had(policy.Node) && had(policy.Elector)
+	return had(Node) && had(Elector)
 }
 
 // settle returns the value to record for one setting, or zero for none.
-func settle(r policy.Record, running []policy.Process, founding bool, path string) policy.Value {
+func settle(r Record, running []Process, founding bool, path string) Value {
 	old, recorded := r.Values[path]
-	if old.From == policy.Command {
+	if old.From == Command {
 		return old
 	}
 	// given is the value in the files, or the longest retention among them.
-	given, unanimous := policy.Value{}, true
+	given, unanimous := Value{}, true
 	for _, p := range running {
 		v, ok := p.File[path]
 		if !ok {
 			continue
 		}
 		unanimous = unanimous && (given.Value == "" || given.Value == v)
-		if given.Value == "" || Shortens(path, v, given.Value) || (v == given.Value && p.Role == policy.Node) {
-			given = policy.Value{Value: v, From: p.Role}
+		if given.Value == "" || Shortens(path, v, given.Value) || (v == given.Value && p.Role == Node) {
+			given = Value{Value: v, From: p.Role}
 		}
 	}
 	now := Of(r, path)
@@ -67,24 +66,24 @@ func settle(r policy.Record, running []policy.Process, founding bool, path strin
 	if next == "" {
 		next = Default(path)
 	}
-	if Shortens(path, now, next) && !(haveFiles(running, policy.Node) && (!recorded || haveFiles(running, old.From))) {
+	if Shortens(path, now, next) && !(haveFiles(running, Node) && (!recorded || haveFiles(running, old.From))) {
 		return old
 	}
-	for _, role := range []policy.Role{policy.Node, old.From} {
-		differs := func(p policy.Process) bool { return p.Role == role && p.File[path] != given.Value }
+	for _, role := range []Role{Node, old.From} {
+		differs := func(p Process) bool { return p.Role == role && p.File[path] != given.Value }
 		switch {
 		case !haveFiles(running, role) || slices.ContainsFunc(running, differs):
 		case given.Value != "":
-			return policy.Value{Value: given.Value, From: role}
+			return Value{Value: given.Value, From: role}
 		case role == old.From:
-			return policy.Value{}
+			return Value{}
 		}
 	}
 	return old
 }
 
 // haveFiles reports whether some process has the role, and each of them has a cluster file.
-func haveFiles(running []policy.Process, role policy.Role) (all bool) {
+func haveFiles(running []Process, role Role) (all bool) {
 	for _, p := range running {
 		if p.Role == role {
 			if all = p.File != nil; !all {

@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -42,7 +42,7 @@ func (Quiet) Bytes(snapshot.Progress) {}
 // FillOptions describe what accompanies the snapshot.
 type FillOptions struct {
 	Keys     Keys
-	Settings policy.Record
+	Settings settings.Record
 	ReadBack snapshot.ReadBack
 }
 
@@ -62,7 +62,7 @@ func (b Bucket) Fill(ctx context.Context, d *snapshot.Draft, o FillOptions, p Pr
 	if err != nil {
 		return err
 	}
-	if err := policy.Seed(ctx, b.Store, o.Settings); err != nil {
+	if err := settings.Seed(ctx, b.Store, o.Settings); err != nil {
 		return err
 	}
 	info := d.Info()

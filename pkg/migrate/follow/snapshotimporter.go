@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
@@ -133,7 +133,7 @@ func (si *SnapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) err
 		return err
 	}
 	if si.first {
-		if err := policy.Seed(ctx, si.Bucket.Store, policy.Record{}); err != nil {
+		if err := settings.Seed(ctx, si.Bucket.Store, settings.Record{}); err != nil {
 			return err
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -207,7 +207,7 @@ func TestFailedParts(t *testing.T) {
 		stopsPage, stopsRecovery bool
 	}{
 		{key: bucket.BackupReportKey, kind: objectstore.ErrPermanent},
-		{key: policy.Key, kind: objectstore.ErrPermanent},
+		{key: settings.Key, kind: objectstore.ErrPermanent},
 		{key: scrub.Key, kind: objectstore.ErrPermanent},
 		{key: bucket.KeyringKey, kind: objectstore.ErrPermanent},
 		{key: bucket.BackupReportKey, kind: objectstore.ErrUnavailable, problem: true},

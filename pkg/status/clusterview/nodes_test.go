@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // The log grows while a command waits for a silent node.
@@ -21,8 +21,8 @@ func TestLagIgnoresTheLaterLog(t *testing.T) {
 
 func TestVersionsOfSeparateRoles(t *testing.T) {
 	v := &View{}
-	v.addRoles(&policy.Document{Processes: []policy.Process{
-		{Role: policy.Compactor, Name: "c", Version: "v1", Seen: time.Now()}, {Role: policy.Elector, Name: "e", Seen: time.Now()},
+	v.addRoles(&settings.Document{Processes: []settings.Process{
+		{Role: settings.Compactor, Name: "c", Version: "v1", Seen: time.Now()}, {Role: settings.Elector, Name: "e", Seen: time.Now()},
 	}}, nil)
 	testutil.Equal(t, "the versions", fmt.Sprint(v.Versions()), "[compactor c: v1 elector e: version unknown, 0.10.0 or older]")
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // Reading holds what a Collector has read. A nil part was not read, and leaves its fields of the
@@ -26,7 +26,7 @@ type Reading struct {
 	Seen       Seen
 
 	view           View // the facts that are shown as they were read
-	policy         *policy.Document
+	policy         *settings.Document
 	backupRead     bool // tells a missing report from an unreadable one
 	straySnapshots bool
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -110,7 +110,7 @@ func TestEachPartIsRedacted(t *testing.T) {
 		Leadership: &Leadership{Elector: &Leader{"e", secret}, Problems: urls},
 		Registered: &Registered{Nodes: []registry.Node{node, silent}, Compactor: &Leader{"c", secret}},
 		Asked:      []Asked{{Registered: node, Answer: answer}, {Registered: silent, Err: errors.New(secret)}},
-		policy:     &policy.Document{LastPass: &policy.Pass{Failures: 1, Result: secret}},
+		policy:     &settings.Document{LastPass: &settings.Pass{Failures: 1, Result: secret}},
 		view: View{
 			Checks:     Checks{check, check},
 			Backup:     &Backup{Store: secret, Error: secret},

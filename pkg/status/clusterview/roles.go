@@ -14,7 +14,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
@@ -22,12 +21,12 @@ import (
 // Roles describes the electors and the compactors, from their own reports.
 type Roles struct {
 	// Complete is false if a registered node has not reported, and so may run further roles.
-	Complete   bool         `json:"complete"`
-	Electors   []Holder     `json:"electors"`
-	Compactors []Holder     `json:"compactors"` // those that keep running
-	LastPass   *policy.Pass `json:"last_pass"`  // nil if none was reported
+	Complete   bool           `json:"complete"`
+	Electors   []Holder       `json:"electors"`
+	Compactors []Holder       `json:"compactors"` // those that keep running
+	LastPass   *settings.Pass `json:"last_pass"`  // nil if none was reported
 
-	PassAwaited time.Time `json:"-"` // see policy.Awaited
+	PassAwaited time.Time `json:"-"` // see settings.Awaited
 }
 
 // Holder is a process that runs a role.
@@ -42,14 +41,14 @@ type Holder struct {
 
 // Settings holds the cluster's recorded settings, and the departures from them.
 type Settings struct {
-	Values      map[string]policy.Value `json:"values"`
-	Differences []settings.Difference   `json:"differences"`
-	Leftovers   []string                `json:"leftovers,omitempty"` // see settings.Leftovers
+	Values      map[string]settings.Value `json:"values"`
+	Differences []settings.Difference     `json:"differences"`
+	Leftovers   []string                  `json:"leftovers,omitempty"` // see settings.Leftovers
 }
 
 // readPolicy reads the recorded settings and the processes' reports, which costs one request.
 func (c *Collector) readPolicy(ctx context.Context, r *Reading) error {
-	doc, err := policy.Read(ctx, c.o.Store)
+	doc, err := settings.Read(ctx, c.o.Store)
 	if err == nil {
 		r.policy = doc
 	}
@@ -65,15 +64,15 @@ func redactRoles(v *View) {
 
 // Reporting returns the reports of the processes that still belong to the cluster, and whether each
 // of the registered nodes is among them. Electors of one name are numbered.
-func Reporting(doc *policy.Document, nodes []registry.Node, now time.Time) (all []policy.Process, complete bool) {
+func Reporting(doc *settings.Document, nodes []registry.Node, now time.Time) (all []settings.Process, complete bool) {
 	reports := 0
 	for i, p := range doc.Processes {
 		registered := func(n registry.Node) bool { return n.NodeID == p.Name }
 		switch {
-		case p.Role == policy.Node && slices.ContainsFunc(nodes, registered):
+		case p.Role == settings.Node && slices.ContainsFunc(nodes, registered):
 			all, reports = append(all, p), reports+1
-		case p.Role != policy.Node && !settings.Gone(p, now):
-			same := func(o policy.Process) bool { return o.String() == p.String() }
+		case p.Role != settings.Node && !settings.Gone(p, now):
+			same := func(o settings.Process) bool { return o.String() == p.String() }
 			if first := slices.IndexFunc(doc.Processes, same); first < i { // the reports are ordered by name
 				p.Name = fmt.Sprintf("%s #%d", p.Name, i-first+1)
 			}
@@ -84,7 +83,7 @@ func Reporting(doc *policy.Document, nodes []registry.Node, now time.Time) (all 
 }
 
 // addRoles adds what the processes report, unless the cluster has never had one that does.
-func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
+func (v *View) addRoles(doc *settings.Document, nodes []registry.Node) {
 	if doc == nil || (len(doc.Processes) == 0 && len(doc.Values) == 0 && doc.LastPass == nil) {
 		return
 	}
@@ -96,13 +95,13 @@ func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
 	}
 	r := &Roles{Complete: complete, Electors: []Holder{}, Compactors: []Holder{}, LastPass: doc.LastPass, PassAwaited: doc.Awaited.Pass}
 	for _, p := range running {
-		h := Holder{Name: p.Name, BuiltIn: p.Role == policy.Node, Version: p.Version, address: p.Address}
-		if p.Has(policy.Compactor) && !p.Scheduled {
+		h := Holder{Name: p.Name, BuiltIn: p.Role == settings.Node, Version: p.Version, address: p.Address}
+		if p.Has(settings.Compactor) && !p.Scheduled {
 			r.Compactors = append(r.Compactors, h)
 		}
 		silent := func(n Node) bool { return h.BuiltIn && n.NodeID == p.Name && n.Error != "" }
 		h.Leads = v.Elector.is(h)
-		if p.Has(policy.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
+		if p.Has(settings.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
 			r.Electors = append(r.Electors, h)
 		}
 	}
@@ -154,7 +153,7 @@ func (v *View) dropElectors(names []string) {
 		return !h.BuiltIn && slices.Contains(names, h.Name)
 	})
 	v.Settings.Differences = slices.DeleteFunc(v.Settings.Differences, func(d settings.Difference) bool {
-		return d.Role == policy.Elector && slices.Contains(names, d.Name)
+		return d.Role == settings.Elector && slices.Contains(names, d.Name)
 	})
 }
 
@@ -163,8 +162,8 @@ func (v *View) dropElectors(names []string) {
 func (v *View) Versions() (all []string) {
 	for _, p := range v.Processes {
 		listed := func(h Holder) bool { return !h.BuiltIn && h.Name == p.Name }
-		isLiveElector := p.Role == policy.Elector && slices.ContainsFunc(v.Roles.Electors, listed)
-		if isLiveElector || p.Role == policy.Compactor {
+		isLiveElector := p.Role == settings.Elector && slices.ContainsFunc(v.Roles.Electors, listed)
+		if isLiveElector || p.Role == settings.Compactor {
 			all = append(all, text.Printable(p.String()+": "+cmp.Or(p.Version, "version unknown, 0.10.0 or older")))
 		}
 	}
@@ -204,7 +203,7 @@ func (r *Roles) Compaction() string {
 	if builtIn > 0 {
 		ways = append(ways, "built into "+text.Plural(builtIn, "node"))
 	}
-	if p := r.LastPass; p != nil && p.Kind == policy.Scheduled {
+	if p := r.LastPass; p != nil && p.Kind == settings.Scheduled {
 		ways = append(ways, "on a schedule")
 	}
 	switch {

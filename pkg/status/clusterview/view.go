@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
@@ -59,12 +59,12 @@ type View struct {
 	Roles    *Roles    `json:"roles,omitempty"`    // nil if only earlier versions have run
 	Settings *Settings `json:"settings,omitempty"` // nil if Roles is
 
-	Processes []policy.Process `json:"-"` // the reports behind Roles
+	Processes []settings.Process `json:"-"` // the reports behind Roles
 
 	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; nil if the nodes were not queried
 
 	Backup      *Backup   `json:"backup,omitempty"`    // nil if no copier has reported
-	CopyAwaited time.Time `json:"-"`                   // see policy.Awaited
+	CopyAwaited time.Time `json:"-"`                   // see settings.Awaited
 	MovingTo    string    `json:"moving_to,omitempty"` // the destination of a move in progress
 
 	Encryption *keyring.Status `json:"encryption"` // nil if encryption is off

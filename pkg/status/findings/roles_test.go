@@ -8,8 +8,8 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
@@ -25,8 +25,8 @@ func TestProtectionAndSchedules(t *testing.T) {
 		keys := []keyring.DataKeyStatus{{State: keyring.KeyActive}}
 		return clusterview.View{Encryption: &keyring.Status{State: keyring.StateOn, Plain: &use, DataKeys: keys}}
 	}
-	passed := func(kind policy.PassKind, ago time.Duration, failures int) clusterview.View {
-		p := &policy.Pass{Kind: kind, At: now.Add(-ago), Every: 900, Failures: failures}
+	passed := func(kind settings.PassKind, ago time.Duration, failures int) clusterview.View {
+		p := &settings.Pass{Kind: kind, At: now.Add(-ago), Every: 900, Failures: failures}
 		return clusterview.View{Roles: &clusterview.Roles{Complete: true, LastPass: p}, Nodes: []clusterview.Node{{Registered: true}}}
 	}
 	for _, c := range []struct {
@@ -43,12 +43,12 @@ func TestProtectionAndSchedules(t *testing.T) {
 		{encryptionFindings, plain(keyring.Use{Snapshots: 2, FirstSnapshot: true}), "2 snapshots"},
 		{encryptionFindings, plain(keyring.Use{Snapshots: 1, FirstSnapshot: true, Chunks: true}), "chunks of the log"},
 		{encryptionFindings, plain(keyring.Use{Pins: []keyring.PinUse{{Name: "x"}}}), "Run: netsyctl pin remove x"},
-		{compactorFindings, passed(policy.Scheduled, 25*time.Minute, 0), ""},
-		{compactorFindings, passed(policy.Scheduled, time.Hour, 0), "missed a run"},
-		{compactorFindings, passed(policy.Scheduled, 0, 1), "failed"},
-		{compactorFindings, passed(policy.Service, 0, 1), ""},
-		{compactorFindings, passed(policy.Service, 0, 2), "failed"},
-		{compactorFindings, passed(policy.BuiltIn, 2*time.Hour, 0), "No node runs a compactor"},
+		{compactorFindings, passed(settings.Scheduled, 25*time.Minute, 0), ""},
+		{compactorFindings, passed(settings.Scheduled, time.Hour, 0), "missed a run"},
+		{compactorFindings, passed(settings.Scheduled, 0, 1), "failed"},
+		{compactorFindings, passed(settings.Service, 0, 1), ""},
+		{compactorFindings, passed(settings.Service, 0, 2), "failed"},
+		{compactorFindings, passed(settings.BuiltIn, 2*time.Hour, 0), "No node runs a compactor"},
 	} {
 		s := &Observation{View: &c.view, Now: now, Target: advice.Fixed()}
 		got := s.withTarget(c.find(s))

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -42,8 +42,8 @@ func (s *Observation) mayRun(n *clusterview.Node) bool {
 	if n.Asleep || answered(n) || unasked(n) || s.Unheard() != nil {
 		return true
 	}
-	wouldHoldLock := slices.ContainsFunc(s.View.Processes, func(p policy.Process) bool {
-		return p.Role == policy.Node && p.Name == n.NodeID && p.Has(policy.Elector)
+	wouldHoldLock := slices.ContainsFunc(s.View.Processes, func(p settings.Process) bool {
+		return p.Role == settings.Node && p.Name == n.NodeID && p.Has(settings.Elector)
 	})
 	return !wouldHoldLock && n.Cause != peer.NothingListens
 }

@@ -6,7 +6,7 @@ package iam
 type reason struct{ calls, when string }
 
 // prober applies to every role that writes.
-var prober = reason{"objectstore.Probe, policy.Update", "at each start: tries whether the store honours conditional writes; reads and records the cluster's settings"}
+var prober = reason{"objectstore.Probe, settings.Update", "at each start: tries whether the store honours conditional writes; reads and records the cluster's settings"}
 
 // Reasons related to trust through the bucket.
 var (

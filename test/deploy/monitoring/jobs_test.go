@@ -12,9 +12,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
+
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // scrapeSplitRoles runs Prometheus as docs/guides/split-roles.md says, with the cluster's addresses.
@@ -66,9 +67,9 @@ func TestScheduledJobs(t *testing.T) {
 	}
 	both("ok", "")
 
-	_, err := policy.Update(t.Context(), c.Bucket.Open(), func(d *policy.Document) error {
+	_, err := settings.Update(t.Context(), c.Bucket.Open(), func(d *settings.Document) error {
 		began := time.Now().Add(-time.Hour)
-		d.Awaited = policy.Awaited{Pass: began, Copy: began}
+		d.Awaited = settings.Awaited{Pass: began, Copy: began}
 		return nil
 	})
 	must(t, err)

@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/test/internal/cluster"
+
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // TestStatusNamesStoppedRoles kills each role, alone and in pairs. It starts a process again only
@@ -71,8 +72,8 @@ func TestStatusNamesStoppedRoles(t *testing.T) {
 
 // ageLastPass saves waiting until the compactor is overdue.
 func ageLastPass(t *testing.T, c *cluster.Cluster) {
-	_, err := policy.Update(t.Context(), c.Bucket.Open(), func(d *policy.Document) error {
-		d.LastPass = &policy.Pass{Kind: policy.Service, At: time.Now().Add(-time.Hour), Every: 300}
+	_, err := settings.Update(t.Context(), c.Bucket.Open(), func(d *settings.Document) error {
+		d.LastPass = &settings.Pass{Kind: settings.Service, At: time.Now().Add(-time.Hour), Every: 300}
 		return nil
 	})
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // setInNewBucket returns the command that records values in the bucket that the flags select, if known.
@@ -23,7 +23,7 @@ func SettingsNotCarried(source string, flags []string) string {
 }
 
 // settingsNotInFile is the advice for a snapshot file of a cluster with the record r.
-func settingsNotInFile(r policy.Record) string {
+func settingsNotInFile(r settings.Record) string {
 	var values []string
 	for _, path := range slices.Sorted(maps.Keys(r.Values)) {
 		values = append(values, path+"="+r.Values[path].Value)

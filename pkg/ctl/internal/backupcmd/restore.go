@@ -21,8 +21,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -108,7 +108,7 @@ type destination struct {
 	key    string // the master key in the new cluster's file
 	keys   newbucket.Keys
 
-	settings policy.Record // for a bucket; a file has none
+	settings settings.Record // for a bucket; a file has none
 	readBack snapshot.ReadBack
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
@@ -76,10 +76,10 @@ func SourceCluster(ctx context.Context, st objectstore.Store, clusterID string) 
 }
 
 // ReadSettings returns the settings of a cluster's bucket, or of a copy of one.
-func ReadSettings(ctx context.Context, st objectstore.Store) (doc *policy.Document, err error) {
+func ReadSettings(ctx context.Context, st objectstore.Store) (doc *settings.Document, err error) {
 	err = retry.Request(ctx, func() error {
-		if doc, err = policy.Read(ctx, st); err == nil && doc.Seq == 0 && len(doc.Processes) == 0 {
-			doc.Record, err = policy.ReadCopy(ctx, st)
+		if doc, err = settings.Read(ctx, st); err == nil && doc.Seq == 0 && len(doc.Processes) == 0 {
+			doc.Record, err = settings.ReadCopy(ctx, st)
 		}
 		return err
 	})

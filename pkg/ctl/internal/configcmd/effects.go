@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -18,7 +17,7 @@ import (
 
 // settingsFacts holds what the effects of a changed setting depend on.
 type settingsFacts struct {
-	reports []policy.Process
+	reports []settings.Process
 	stopped []string // nodes that have a report, but are not registered or don't answer
 	nodes   int      // registered nodes
 	inUse   int64    // the largest size of a node's data; 0 if unknown
@@ -26,7 +25,7 @@ type settingsFacts struct {
 }
 
 // readFacts asks the nodes if it can. Changing a setting needs only the bucket.
-func readFacts(c *command.Call, b *command.Bucket, doc *policy.Document) (*settingsFacts, error) {
+func readFacts(c *command.Call, b *command.Bucket, doc *settings.Document) (*settingsFacts, error) {
 	nodes, _, err := b.Registry.NewNodeList().Refresh(c.Context)
 	if err != nil {
 		return nil, err
@@ -53,7 +52,7 @@ func readFacts(c *command.Call, b *command.Bucket, doc *policy.Document) (*setti
 		}
 	}
 	for _, p := range doc.Processes {
-		if p.Role == policy.Node && !up[p.Name] {
+		if p.Role == settings.Node && !up[p.Name] {
 			f.stopped = append(f.stopped, p.Name)
 		}
 		if !settings.Gone(p, time.Now()) {
@@ -66,9 +65,9 @@ func readFacts(c *command.Call, b *command.Bucket, doc *policy.Document) (*setti
 // dropStoppedFiles removes the settings that are being unset from the reports of stopped nodes,
 // which would otherwise record them again although their files may be gone. The retention stays,
 // because a compactor could delete history before those nodes return.
-func (f *settingsFacts) dropStoppedFiles(doc *policy.Document, values map[string]policy.Value) {
+func (f *settingsFacts) dropStoppedFiles(doc *settings.Document, values map[string]settings.Value) {
 	for _, name := range f.stopped {
-		if p := doc.Find(policy.Node, name); p != nil {
+		if p := doc.Find(settings.Node, name); p != nil {
 			p.File = maps.Clone(p.File) // f.reports shares the map
 			maps.DeleteFunc(p.File, func(path, _ string) bool {
 				v, changed := values[path]
@@ -79,7 +78,7 @@ func (f *settingsFacts) dropStoppedFiles(doc *policy.Document, values map[string
 }
 
 // warnings tells what the new values will do to this cluster, and which processes won't follow them.
-func (f *settingsFacts) warnings(before, after policy.Record, values map[string]policy.Value) (lines []string) {
+func (f *settingsFacts) warnings(before, after settings.Record, values map[string]settings.Value) (lines []string) {
 	was, will := clusterOf(before), clusterOf(after)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		want := values[path].Value
@@ -97,7 +96,7 @@ func (f *settingsFacts) warnings(before, after policy.Record, values map[string]
 }
 
 // overriders names the processes that won't have the wanted value even after a restart.
-func (f *settingsFacts) overriders(r policy.Record, path, want string) (lines []string) {
+func (f *settingsFacts) overriders(r settings.Record, path, want string) (lines []string) {
 	for _, p := range f.reports {
 		restarted, conflicts := settings.Restart(p, r)
 		if !settings.Uses(p, path) || settings.Effective(restarted, r, path) == want {

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
-func assigned(t testing.TB, line string) map[string]policy.Value {
+func assigned(t testing.TB, line string) map[string]settings.Value {
 	t.Helper()
 	values, err := parseAssignments(strings.Fields(line))
 	if err != nil {
@@ -20,7 +20,7 @@ func assigned(t testing.TB, line string) map[string]policy.Value {
 func TestEffectsOfSettings(t *testing.T) {
 	file := map[string]string{"compaction_interval": "1m", "snapshot.keep_daily": "30", "elector.primary_prior_timeout": "2s"}
 	f := settingsFacts{nodes: 5, inUse: 90 << 20, users: 2}
-	f.reports = []policy.Process{{Role: policy.Node, Name: "a", File: file, Own: file}}
+	f.reports = []settings.Process{{Role: settings.Node, Name: "a", File: file, Own: file}}
 	for line, want := range map[string]string{
 		"quota_mb=8":             "puts will be refused",
 		"quota_mb=100":           "soon be refused",
@@ -45,7 +45,7 @@ func TestEffectsOfSettings(t *testing.T) {
 		"heartbeat_interval=1s elector.primary_prior_timeout=4s": "heartbeat_interval has no effect on node a",
 	} {
 		values := assigned(t, line)
-		got := strings.Join(f.warnings(policy.Record{}, policy.Record{Values: values}, values), "\n")
+		got := strings.Join(f.warnings(settings.Record{}, settings.Record{Values: values}, values), "\n")
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s warns %q, want %q", line, got, want)
 		}
@@ -54,8 +54,8 @@ func TestEffectsOfSettings(t *testing.T) {
 
 func TestUnsetWhileANodeIsStopped(t *testing.T) {
 	file := map[string]string{"quota_mb": "4", "snapshot.keep_daily": "30"}
-	doc := &policy.Document{Processes: []policy.Process{{Role: policy.Node, Name: "a", File: file, Own: file}}}
-	values := map[string]policy.Value{"quota_mb": {}, "snapshot.keep_daily": {}}
+	doc := &settings.Document{Processes: []settings.Process{{Role: settings.Node, Name: "a", File: file, Own: file}}}
+	values := map[string]settings.Value{"quota_mb": {}, "snapshot.keep_daily": {}}
 	(&settingsFacts{stopped: []string{"a"}}).dropStoppedFiles(doc, values)
 	if got := withValues(doc, values).Values; len(got) != 1 || got["snapshot.keep_daily"].Value != "30" {
 		t.Errorf("the record has %v, want only the retention", got)

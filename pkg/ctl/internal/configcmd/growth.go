@@ -9,7 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/cost"
@@ -17,7 +16,7 @@ import (
 )
 
 // historyAdded describes what the bucket will store if the second record lengthens the retention.
-func historyAdded(ctx context.Context, b *command.Bucket, before, after policy.Record) string {
+func historyAdded(ctx context.Context, b *command.Bucket, before, after settings.Record) string {
 	lengthens := func(path string) bool {
 		return settings.Shortens(path, settings.Of(after, path), settings.Of(before, path))
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -77,12 +76,12 @@ still in the cluster files is recorded again. Otherwise it works like netsyctl c
 }
 
 func runUnset(c *command.Call) (command.Result, error) {
-	values := map[string]policy.Value{}
+	values := map[string]settings.Value{}
 	for _, path := range c.Args {
 		if err := config.CheckShared(path); err != nil {
 			return nil, command.WrongUse("%w", err)
 		}
-		values[path] = policy.Value{}
+		values[path] = settings.Value{}
 	}
 	if len(values) == 0 {
 		return nil, c.SeeHelp("name a setting")
@@ -91,8 +90,8 @@ func runUnset(c *command.Call) (command.Result, error) {
 }
 
 // parseAssignments parses arguments of the form SETTING=VALUE, or SETTING VALUE.
-func parseAssignments(args []string) (map[string]policy.Value, error) {
-	values := map[string]policy.Value{}
+func parseAssignments(args []string) (map[string]settings.Value, error) {
+	values := map[string]settings.Value{}
 	for len(args) > 0 || len(values) == 0 {
 		if len(args) == 0 {
 			return nil, errors.New("name a setting and its value, such as quota_mb=8192")
@@ -113,19 +112,19 @@ func parseAssignments(args []string) (map[string]policy.Value, error) {
 		if err := c.Set(path, flags.Clean(value)); err != nil {
 			return nil, err
 		}
-		values[path] = policy.Value{Value: c.Get(path), From: policy.Command}
+		values[path] = settings.Value{Value: c.Get(path), From: settings.Command}
 	}
 	return values, nil
 }
 
 // withValues returns the record of doc after a command has changed it, and the files of the
 // running processes have filled in what it removed.
-func withValues(doc *policy.Document, values map[string]policy.Value) policy.Record {
+func withValues(doc *settings.Document, values map[string]settings.Value) settings.Record {
 	r := doc.Record
 	for path, v := range values {
 		r.Put(path, v)
 	}
-	running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p policy.Process) bool { return p.Scheduled })
+	running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p settings.Process) bool { return p.Scheduled })
 	settled := settings.Settle(r, running, false)
 	for path := range values {
 		r.Put(path, settled.Values[path])
@@ -134,7 +133,7 @@ func withValues(doc *policy.Document, values map[string]policy.Value) policy.Rec
 }
 
 // clusterOf returns the settings of a process that has none of its own.
-func clusterOf(r policy.Record) *config.Cluster {
+func clusterOf(r settings.Record) *config.Cluster {
 	c := config.BucketDefaults()
 	for path, v := range r.Values {
 		_ = c.Set(path, v.Value) // a later version may have recorded a setting that this one lacks
@@ -149,7 +148,7 @@ type settingsChange struct {
 	Stores  string   `json:"stores,omitempty"`  // what a longer retention will keep
 }
 
-func changeSettings(c *command.Call, values map[string]policy.Value) (command.Result, error) {
+func changeSettings(c *command.Call, values map[string]settings.Value) (command.Result, error) {
 	b, err := c.OpenBucket()
 	if err != nil {
 		return nil, err
@@ -186,7 +185,7 @@ func changeSettings(c *command.Call, values map[string]policy.Value) (command.Re
 		if err := change.confirm(c, b.ClusterID, len(warnings) > 0); err != nil {
 			return nil, err
 		}
-		doc, err = recordSettings(c.Context, b, before, after, func(d *policy.Document) { facts.dropStoppedFiles(d, values) })
+		doc, err = recordSettings(c.Context, b, before, after, func(d *settings.Document) { facts.dropStoppedFiles(d, values) })
 		if err != nil {
 			return nil, err
 		}
@@ -216,9 +215,9 @@ func (s *settingsChange) confirm(c *command.Call, clusterID string, warned bool)
 }
 
 // recordSettings replaces the recorded values, unless they are no longer those that the operator saw.
-func recordSettings(ctx context.Context, b *command.Bucket, before, after policy.Record, also func(*policy.Document)) (doc *policy.Document, err error) {
+func recordSettings(ctx context.Context, b *command.Bucket, before, after settings.Record, also func(*settings.Document)) (doc *settings.Document, err error) {
 	err = retry.Request(ctx, func() error {
-		doc, err = policy.Update(ctx, b.Store, func(doc *policy.Document) error {
+		doc, err = settings.Update(ctx, b.Store, func(doc *settings.Document) error {
 			if !maps.Equal(doc.Values, before.Values) && !maps.Equal(doc.Values, after.Values) {
 				return errors.New("the cluster's settings have changed meanwhile; nothing was done: run the command again")
 			}
@@ -232,7 +231,7 @@ func recordSettings(ctx context.Context, b *command.Bucket, before, after policy
 }
 
 // historyGivenUp describes what the cluster keeps under the first record, but not under the second.
-func historyGivenUp(ctx context.Context, b *command.Bucket, before, after policy.Record) (lines []string, err error) {
+func historyGivenUp(ctx context.Context, b *command.Bucket, before, after settings.Record) (lines []string, err error) {
 	for _, path := range config.SharedFields() {
 		if from, to := settings.Of(before, path), settings.Of(after, path); settings.Shortens(path, from, to) {
 			lines = append(lines, fmt.Sprintf("This shortens %s from %s to %s.", path, withDays(from), withDays(to)))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -88,7 +87,7 @@ func runShow(c *command.Call) (command.Result, error) {
 }
 
 // showSettings describes some of the settings in doc.
-func showSettings(ctx context.Context, b *command.Bucket, doc *policy.Document, paths []string) (*ShownSettings, error) {
+func showSettings(ctx context.Context, b *command.Bucket, doc *settings.Document, paths []string) (*ShownSettings, error) {
 	nodes, _, err := b.Registry.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return nil, err
@@ -101,7 +100,7 @@ func showSettings(ctx context.Context, b *command.Bucket, doc *policy.Document, 
 	}
 	for _, path := range paths {
 		s := shownSetting{Setting: path, Value: settings.Of(doc.Record, path), Source: "default", Live: settings.Live(path)}
-		if v, ok := doc.Values[path]; v.From == policy.Command {
+		if v, ok := doc.Values[path]; v.From == settings.Command {
 			s.Source = "command"
 		} else if ok {
 			s.Source = "file"

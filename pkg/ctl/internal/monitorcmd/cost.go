@@ -21,7 +21,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/cost"
@@ -161,13 +160,13 @@ func runCost(c *command.Call) (command.Result, error) {
 
 // snapshotRules returns the rules that the cluster's compactors follow.
 func snapshotRules(v *clusterview.View) config.Snapshot {
-	var record policy.Record
+	var record settings.Record
 	if v.Settings != nil {
 		record.Values = v.Settings.Values
 	}
-	compactor := policy.Process{Role: policy.Compactor}
+	compactor := settings.Process{Role: settings.Compactor}
 	for _, p := range v.Processes {
-		if p.Has(policy.Compactor) {
+		if p.Has(settings.Compactor) {
 			compactor = p
 		}
 	}

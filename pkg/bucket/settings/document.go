@@ -1,6 +1,4 @@
-// Package policy stores a cluster's settings in its bucket, together with the reports of the
-// processes that follow them. Package settings has the rules, and its DESIGN.md the reasons.
-package policy
+package settings
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package policy
+package settings
 
 import (
 	"bytes"
@@ -138,7 +138,7 @@ func (r Record) JSON() json.RawMessage { return encode(r) }
 func encode(v any) []byte {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		panic(fmt.Sprintf("policy: encoding %T: %v", v, err))
+		panic(fmt.Sprintf("settings: encoding %T: %v", v, err))
 	}
 	return append(b, '\n')
 }

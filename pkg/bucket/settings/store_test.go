@@ -1,4 +1,4 @@
-package policy_test
+package settings_test
 
 import (
 	"encoding/json"
@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -22,9 +22,9 @@ func TestConcurrentReportsAreAllKept(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range processes {
 			wg.Go(func() {
-				_, err := policy.Update(t.Context(), st, func(d *policy.Document) error {
+				_, err := settings.Update(t.Context(), st, func(d *settings.Document) error {
 					time.Sleep(time.Millisecond)
-					d.Report(policy.Process{Role: policy.Node, Name: fmt.Sprint(i), File: map[string]string{}})
+					d.Report(settings.Process{Role: settings.Node, Name: fmt.Sprint(i), File: map[string]string{}})
 					return nil
 				})
 				if err != nil {
@@ -33,11 +33,11 @@ func TestConcurrentReportsAreAllKept(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		d, err := policy.Read(t.Context(), st)
+		d, err := settings.Read(t.Context(), st)
 		if err != nil || len(d.Processes) != processes || d.Processes[0].File == nil {
 			t.Errorf("got %+v (%v), want %d reports, each with an empty file", d, err, processes)
 		}
-		if !bucket.IsLeftover(policy.Key) {
+		if !bucket.IsLeftover(settings.Key) {
 			t.Error("the document would keep a restore out of an empty bucket")
 		}
 	})
@@ -50,20 +50,20 @@ func FuzzDocument(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
 		ctx, st := t.Context(), memstore.New(time.Now)
-		var r policy.Record
-		r.Put("quota_mb", policy.Value{Value: "5", From: policy.Command})
+		var r settings.Record
+		r.Put("quota_mb", settings.Value{Value: "5", From: settings.Command})
 		reg := registry.New(st, "c")
 		c, err := reg.EnsureCluster(ctx, 0)
 		if err == nil {
 			_, err = reg.SwapCluster(ctx, c, func(c *registry.Cluster) error { c.SetSettings(r.JSON()); return nil })
 		}
 		if err == nil {
-			_, err = st.Put(ctx, policy.Key, content, objectstore.Always())
+			_, err = st.Put(ctx, settings.Key, content, objectstore.Always())
 		}
 		if err != nil || c.Settings() != nil {
 			t.Fatalf("%v; the old version of cluster.json has the settings %s, want none", err, c.Settings())
 		}
-		d, err := policy.Update(ctx, st, func(*policy.Document) error { return nil })
+		d, err := settings.Update(ctx, st, func(*settings.Document) error { return nil })
 		if err != nil || !json.Valid(content) && !d.Equal(r) {
 			t.Errorf("got %+v (%v), want the mirrored record %+v", d, err, r)
 		}
