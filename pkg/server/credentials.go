@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
@@ -157,9 +157,9 @@ func (s *reloadingStore) Stat(ctx context.Context, key string) (objectstore.Info
 	return s.do(ctx, func(st objectstore.Store) (objectstore.Info, error) { return st.Stat(ctx, key) })
 }
 
-// RenewalFailure implements hazard.Renewing.
+// RenewalFailure implements expiry.Renewing.
 func (s *reloadingStore) RenewalFailure() (expires time.Time, err error) {
-	if r, ok := s.state.Load().store.(hazard.Renewing); ok {
+	if r, ok := s.state.Load().store.(expiry.Renewing); ok {
 		return r.RenewalFailure()
 	}
 	return time.Time{}, nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/metric"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -119,7 +119,7 @@ func (j *jobMetrics) update(doc *settings.Document, epoch record.Epoch) {
 			seen.add(jobAge, j.copy.LagSeconds, "copy")
 		}
 	}
-	for _, c := range hazard.Classes {
+	for _, c := range expiry.Classes {
 		reported := j.copy != nil && j.copyEpoch == epoch && slices.ContainsFunc(j.copy.Hazards, c.Has)
 		seen.add(jobHazard, metric.Bool(reported), c.Bucket, string(c.Kind))
 	}

@@ -19,7 +19,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/version"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -53,7 +53,7 @@ type process struct {
 	log      hclog.Logger
 	metrics  *prometheus.Registry
 	usage    *usage.Meter
-	hazards  *hazard.Monitor
+	hazards  *expiry.Monitor
 	store    objectstore.Store
 	source   *identity.Source
 	member   *trust.Member // nil if the cluster has a CA
@@ -129,7 +129,7 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	measures := instrumented.NewMetrics(proc.metrics)
 	measures.Log = proc.log.Named("objectstore")
 	proc.usage = usage.NewMeter(proc.metrics)
-	proc.hazards = hazard.NewMonitor(measures.Log, proc.metrics)
+	proc.hazards = expiry.NewMonitor(measures.Log, proc.metrics)
 	proc.settings.hazards = proc.hazards
 	st = proc.hazards.Wrap(st, usage.First)
 	proc.store, proc.reach = instrumented.Wrap(proc.usage.Wrap(st, usage.First), measures), &measures.Reach

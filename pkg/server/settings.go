@@ -12,7 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/version"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -39,7 +39,7 @@ type settingsSync struct {
 	log     hclog.Logger
 	metrics *prometheus.Registry
 	store   func() objectstore.Store // the process replaces its store when it opens the keyring
-	hazards *hazard.Monitor
+	hazards *expiry.Monitor
 
 	current atomic.Pointer[config.Cluster] // nil until the record has been read
 

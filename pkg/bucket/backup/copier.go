@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -46,7 +46,7 @@ type Options struct {
 	// Retention returns the rules that Tidy applies. If it is nil, each new snapshot is sent.
 	Retention func(context.Context) Retention
 	// Hazards returns what the process knows of either bucket, for the report. It may be nil.
-	Hazards func(context.Context) []hazard.Hazard
+	Hazards func(context.Context) []expiry.Hazard
 	// Name identifies the process in the report. Copiers that report under different names take turns
 	// in Run. It is empty for Pass.
 	Name string
@@ -111,7 +111,7 @@ func New(o Options) *Copier {
 		o.Progress = func(string, int64, int64) {}
 	}
 	if o.Hazards == nil {
-		o.Hazards = func(context.Context) []hazard.Hazard { return nil }
+		o.Hazards = func(context.Context) []expiry.Hazard { return nil }
 	}
 	o.Copy = keyring.WithKeysOf(o.Source, o.Copy)
 	return &Copier{o: o, registry: registry.New(o.Source, o.ClusterID), damaged: map[string]objectstore.Version{}}

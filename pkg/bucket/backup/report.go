@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
@@ -29,7 +29,7 @@ type Report struct {
 	// Keys lists the data keys that the copy needs. It is nil until encryption has begun.
 	Keys *keyring.CopyUse `json:"keys,omitempty"`
 
-	Hazards []hazard.Hazard `json:"hazards,omitempty"`
+	Hazards []expiry.Hazard `json:"hazards,omitempty"`
 
 	// With these fields, copiers take turns. Earlier releases write none of them.
 	CopyID string `json:"copy_id,omitempty"`     // the id in the copy's marker
@@ -43,7 +43,7 @@ func (r *Report) urgency() int {
 	switch {
 	case r.Error != "":
 		return 2
-	case slices.ContainsFunc(r.Hazards, func(h hazard.Hazard) bool { return h.Bucket == usage.Second }):
+	case slices.ContainsFunc(r.Hazards, func(h expiry.Hazard) bool { return h.Bucket == usage.Second }):
 		return 1
 	}
 	return 0

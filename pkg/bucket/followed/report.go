@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -43,7 +43,7 @@ type Report struct {
 
 	Error       string          `json:"error,omitempty"`
 	UpkeepError string          `json:"upkeep_error,omitempty"`
-	Hazards     []hazard.Hazard `json:"hazards,omitempty"`
+	Hazards     []expiry.Hazard `json:"hazards,omitempty"`
 
 	Record registry.Cutover `json:"-"` // a copy of cluster.json; zero from release 0.8.0
 	Ahead  time.Duration    `json:"-"` // how far the writer's clock was ahead of the store's

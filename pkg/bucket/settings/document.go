@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -97,7 +97,7 @@ type Process struct {
 	// Taken holds the recorded settings that it took at its start, and can't change while it runs.
 	Taken map[string]string `json:"taken,omitempty"`
 
-	Hazards []hazard.Hazard `json:"hazards,omitempty"`
+	Hazards []expiry.Hazard `json:"hazards,omitempty"`
 	// Defect is what its last test of the bucket has found. It is no Hazard, because 0.10.0 would show a hazard of an
 	// unknown kind as expired credentials.
 	Defect objectstore.Defect `json:"defect,omitempty"`

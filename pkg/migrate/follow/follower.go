@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -53,7 +53,7 @@ type Options struct {
 	UpkeepInterval time.Duration
 	// Compact makes a pass of the compactor, given etcd's compaction revision.
 	Compact func(context.Context, record.Revision) error
-	Hazards func(context.Context) []hazard.Hazard
+	Hazards func(context.Context) []expiry.Hazard
 
 	Logger  hclog.Logger
 	Metrics *Metrics

@@ -26,8 +26,8 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/followed"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -195,7 +195,7 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 			p.passes.Add(1)
 			return c.OnceFollowed(ctx, compacted)
 		},
-		Hazards: func(context.Context) []hazard.Hazard { return nil },
+		Hazards: func(context.Context) []expiry.Hazard { return nil },
 		Logger:  hclog.New(&hclog.LoggerOptions{Name: p.name, Output: p.w, DisableTime: true}),
 		Metrics: NewMetrics(nil),
 	}).Run(ctx)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -23,7 +23,7 @@ type Backup struct {
 	Error        string          `json:"error,omitempty"`         // why copying fails
 	EverySeconds int64           `json:"every_seconds,omitempty"` // time between the runs of a scheduled copier
 
-	Hazards []hazard.Hazard `json:"-"` // shown in View.Hazards
+	Hazards []expiry.Hazard `json:"-"` // shown in View.Hazards
 }
 
 func (b *Backup) String() string {

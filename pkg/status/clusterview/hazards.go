@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
 // Hazard is a hazard, and the process that reports it.
 type Hazard struct {
-	hazard.Hazard
+	expiry.Hazard
 	By string `json:"reported_by,omitempty"` // empty if the observer has seen it itself
 }
 
@@ -32,10 +32,10 @@ func (v *View) addHazards() {
 }
 
 // AddHazards adds those that are new. A rule is the same for all processes, but credentials aren't.
-func (v *View) AddHazards(by string, found []hazard.Hazard) {
+func (v *View) AddHazards(by string, found []expiry.Hazard) {
 	for _, h := range found {
 		same := func(o Hazard) bool {
-			return o.Class == h.Class && (h.Kind != hazard.Credentials || o.Deadline.Equal(h.Deadline))
+			return o.Class == h.Class && (h.Kind != expiry.Credentials || o.Deadline.Equal(h.Deadline))
 		}
 		if !slices.ContainsFunc(v.Hazards, same) {
 			v.Hazards = append(v.Hazards, Hazard{h, by})
@@ -50,7 +50,7 @@ func redactHazards(v *View) {
 	}
 }
 
-func redactHazard(h *hazard.Hazard) {
+func redactHazard(h *expiry.Hazard) {
 	h.Cause = ""
 	if strings.HasPrefix(h.Key, bucket.PinPrefix) {
 		h.Key = bucket.PinPrefix + "…"

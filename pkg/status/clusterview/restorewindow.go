@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,12 +21,12 @@ type RestoreWindow struct {
 	Snapshots []Moment `json:"snapshots"`        // individual moments before Since, oldest first
 	Pins      []Pin    `json:"pins"`
 
-	archived []hazard.Hazard // the snapshots and pins that are left out
+	archived []expiry.Hazard // the snapshots and pins that are left out
 }
 
 func (r *RestoreWindow) leaveOut(key string) {
-	class := hazard.Class{Bucket: usage.First, Kind: hazard.Archived}
-	r.archived = append(r.archived, hazard.Hazard{Class: class, Key: key})
+	class := expiry.Class{Bucket: usage.First, Kind: expiry.Archived}
+	r.archived = append(r.archived, expiry.Hazard{Class: class, Key: key})
 }
 
 // Moment is a revision that can be restored, and a time by which it had been written.

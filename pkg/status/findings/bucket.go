@@ -9,7 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/text"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -175,7 +175,7 @@ func problemFindings(s *Observation) (out []Finding) {
 func hazardFindings(s *Observation) (out []Finding) {
 	for _, h := range s.View.Hazards {
 		what := h.Describe(s.Now)
-		if h.Kind == hazard.Credentials {
+		if h.Kind == expiry.Credentials {
 			what = h.By + ": " + what
 		}
 		out = append(out, attention(sentence(what), h.Next()))

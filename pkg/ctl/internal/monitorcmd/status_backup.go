@@ -4,7 +4,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -32,7 +32,7 @@ func inspectBackup(c *command.Call, b *command.Bucket, v *clusterview.View) erro
 		if st, err := target.OpenStore(c.Context, storage.Open(), target.Refuse); err != nil {
 			report.Error = objectstore.Message(err)
 		} else {
-			hazards := hazard.NewMonitor(hclog.NewNullLogger(), nil)
+			hazards := expiry.NewMonitor(hclog.NewNullLogger(), nil)
 			report = backup.Inspect(c.Context, backup.Options{Source: b.Store, Copy: hazards.Wrap(st, usage.Second), ClusterID: b.ClusterID})
 			v.AddHazards("", hazards.Known())
 		}

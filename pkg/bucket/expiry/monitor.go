@@ -1,4 +1,4 @@
-package hazard
+package expiry
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package hazard
+package expiry
 
 import (
 	"context"
@@ -96,7 +96,7 @@ func (s *store) noteRead(key string, o *objectstore.Object, err error) {
 
 func (s *store) noteExpiry(key string, e objectstore.Expiry) {
 	day := e.At.UTC().Truncate(24 * time.Hour) // so that a report doesn't change with each write
-	s.monitor.note(Hazard{Class{s.which, Expiry}, key, e.Rule, day}, !e.At.IsZero())
+	s.monitor.note(Hazard{Class{s.which, Deletion}, key, e.Rule, day}, !e.At.IsZero())
 }
 
 func (s *store) noteArchived(key string, archived bool) {

@@ -1,4 +1,4 @@
-package hazard_test
+package expiry_test
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
-	"github.com/netsy-io/netsy/pkg/bucket/hazard"
+	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -18,7 +18,7 @@ import (
 func TestRuleIsLoggedOnceAndExportedUntilItIsRemoved(t *testing.T) {
 	var log strings.Builder
 	reg := prometheus.NewRegistry()
-	m := hazard.NewMonitor(hclog.New(&hclog.LoggerOptions{Output: &log}), reg)
+	m := expiry.NewMonitor(hclog.New(&hclog.LoggerOptions{Output: &log}), reg)
 	ruled := buckettest.Rule(buckettest.Long(t).Store, buckettest.Rules{Expires: "chunks/"})
 	st := m.Wrap(ruled, usage.First)
 	exported := func() (sums [2]int64) {
@@ -45,7 +45,7 @@ func TestRuleIsLoggedOnceAndExportedUntilItIsRemoved(t *testing.T) {
 }
 
 func TestOnlyTheRootCauseOfARenewalIsReported(t *testing.T) {
-	m := hazard.NewMonitor(hclog.NewNullLogger(), nil)
+	m := expiry.NewMonitor(hclog.NewNullLogger(), nil)
 	m.Wrap(buckettest.Rule(nil, buckettest.Rules{Renewal: fmt.Errorf("parsing half a key: %w", io.EOF)}), usage.Second)
 	if got := m.Check(t.Context()); len(got) != 1 || got[0].Cause != "EOF" {
 		t.Errorf("got %v, want one hazard with the cause EOF", got)

@@ -1,6 +1,6 @@
-// Package hazard collects the evidence that a bucket which works today will fail later: lifecycle
-// rules, and credentials that can't be renewed. It only reports, and no decision depends on it.
-package hazard
+// Package expiry collects the evidence that a bucket which works today will fail later: lifecycle rules that delete or
+// archive its objects, and credentials that can't be renewed. It only reports, and no decision depends on it.
+package expiry
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 type Kind string
 
 const (
-	Expiry      Kind = "expiry"      // a lifecycle rule will delete a needed object
+	Deletion    Kind = "expiry"      // a lifecycle rule will delete a needed object
 	Archived    Kind = "archived"    // a needed object must be restored before it can be read
 	Credentials Kind = "credentials" // their renewal keeps failing
 )
@@ -27,8 +27,8 @@ type Class struct {
 
 // Classes lists all classes.
 var Classes = []Class{
-	{usage.First, Expiry}, {usage.First, Archived}, {usage.First, Credentials},
-	{usage.Second, Expiry}, {usage.Second, Archived}, {usage.Second, Credentials},
+	{usage.First, Deletion}, {usage.First, Archived}, {usage.First, Credentials},
+	{usage.Second, Deletion}, {usage.Second, Archived}, {usage.Second, Credentials},
 }
 
 // Has reports whether h belongs to the class.
@@ -52,7 +52,7 @@ func (h Hazard) Describe(now time.Time) string {
 		cause = " (" + h.Cause + ")"
 	}
 	switch {
-	case h.Kind == Expiry:
+	case h.Kind == Deletion:
 		return fmt.Sprintf("A lifecycle rule%s of %s will delete needed objects, such as %s on %s",
 			cause, bucket, h.Key, h.Deadline.Format(time.DateOnly))
 	case h.Kind == Archived:
@@ -66,7 +66,7 @@ func (h Hazard) Describe(now time.Time) string {
 // Next returns what an operator should do.
 func (h Hazard) Next() string {
 	switch h.Kind {
-	case Expiry:
+	case Deletion:
 		return "Remove the rule, or limit it to other prefixes or to noncurrent versions. Netsy deletes old history itself."
 	case Archived:
 		return "Remove the lifecycle rule that archives them, and restore them to the standard storage class."
