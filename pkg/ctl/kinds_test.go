@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl"
@@ -114,8 +114,8 @@ func (k bucketKind) record(t *testing.T, st objectstore.Store) {
 	c := registry.Cutover{State: k.state, Fence: 1, Origin: 4}
 	if k.followed {
 		c.Followed = registry.Followed{Since: now, Gaps: []registry.Gap{{Before: 4}}}
-		report := followed.Report{At: now, Synced: now, Interval: time.Hour, Revision: 4}
-		testutil.Must(t, followed.WriteReport(t.Context(), st, report))
+		report := etcdfollower.Report{At: now, Synced: now, Interval: time.Hour, Revision: 4}
+		testutil.Must(t, etcdfollower.WriteReport(t.Context(), st, report))
 	}
 	testutil.Must(t, registry.RestoreFollowed(t.Context(), st, c))
 }

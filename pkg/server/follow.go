@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/migrate/follow"
@@ -135,7 +135,7 @@ func readWithoutFiles(ctx context.Context, st objectstore.Store) (settings.Recor
 }
 
 // followerState returns a readiness code, and a line for people.
-func followerState(r followed.Report) (code, line string) {
+func followerState(r etcdfollower.Report) (code, line string) {
 	switch {
 	case r.Error != "":
 		return "lagging", r.Error

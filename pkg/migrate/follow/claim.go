@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
@@ -82,7 +82,7 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, se
 	state := bucket.Inspect(ctx, store)
 	keys, _ := state.Keys(3)
 	hasNodes := state.Has(registry.NodesPrefix)
-	found, lost, err := followed.ReadDocument(ctx, store)
+	found, lost, err := etcdfollower.ReadDocument(ctx, store)
 	doc := found.Cutover
 	wasEmptied := lost && len(keys) == 0
 	isNew := doc.Followed.IsZero() || wasEmptied

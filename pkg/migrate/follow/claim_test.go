@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,7 +30,7 @@ func TestOnlyTheWriterWrites(t *testing.T) {
 }
 
 func TestWriterIsActive(t *testing.T) {
-	type Report = followed.Report
+	type Report = etcdfollower.Report
 	now := time.Now()
 	long := now.Add(-time.Hour)
 	for name, c := range map[string]struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 )
 
 // mishap befalls a follower at one of its requests.
@@ -23,7 +23,7 @@ var mishaps = []mishap{
 	{name: "lost answer", fate: unanswered, sampled: true},
 	{name: "death", fate: unanswered, do: (*process).kill, successor: "victim"},
 	{name: "SIGTERM", do: func(p *process) { p.cancel() }, successor: "spare", sampled: true},
-	{name: "freeze", do: func(p *process) { p.freeze(2 * followed.Patience(DefaultInterval)) }, successor: "spare", sampled: true},
+	{name: "freeze", do: func(p *process) { p.freeze(2 * etcdfollower.Patience(DefaultInterval)) }, successor: "spare", sampled: true},
 }
 
 // A scene is a part of a follower's life. Its victim starts after prepare, and works during play.

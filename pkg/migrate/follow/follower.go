@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -99,7 +99,7 @@ type Follower struct {
 	caughtUp atomic.Bool // the watch has caught up, and still runs
 
 	mu        sync.Mutex
-	report    followed.Report // the writer's, who may be another follower
+	report    etcdfollower.Report // the writer's, who may be another follower
 	users     knownUsers
 	confirmed time.Time // when etcd last seemed to have the bucket's history
 }
@@ -135,7 +135,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), exitTimeout)
 	defer cancel()
 	err = f.drain(ctx)
-	f.note(func(r *followed.Report) { r.Exited = true })
+	f.note(func(r *etcdfollower.Report) { r.Exited = true })
 	f.writeReport(ctx)
 	if err != nil && !isReplaced(err) {
 		return fmt.Errorf("the revisions after %d are not in the bucket: %s", f.log.stored(), message(err))
@@ -155,7 +155,7 @@ func (f *Follower) drain(ctx context.Context) error {
 	w.feed.stop()
 	for {
 		_, err := w.store(ctx)
-		f.note(func(r *followed.Report) { r.Revision = max(r.Revision, f.log.stored()) })
+		f.note(func(r *etcdfollower.Report) { r.Revision = max(r.Revision, f.log.stored()) })
 		switch {
 		case w.ended != nil:
 			return nil
@@ -189,7 +189,7 @@ func (f *Follower) setCondition(c condition) {
 	if !c.stage.hasLog() {
 		f.log = nil
 	}
-	f.note(func(r *followed.Report) { r.Damaged, r.Doubted = c.damaged, c.doubted })
+	f.note(func(r *etcdfollower.Report) { r.Damaged, r.Doubted = c.damaged, c.doubted })
 }
 
 // keepFollowing takes steps until ctx is done, or a cutover has ended the following.

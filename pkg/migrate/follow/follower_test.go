@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -241,7 +241,7 @@ func TestRetentionWaitsForEtcd(t *testing.T) {
 	whileFollowing(t, func(w *world, p *process) {
 		w.awaitComparison()
 		w.etcdDown.Store(true)
-		time.Sleep(followed.Patience(DefaultInterval))
+		time.Sleep(etcdfollower.Patience(DefaultInterval))
 		w.etcd.restore(2) // it answers again, but without its data
 		w.etcdDown.Store(false)
 		w.awaitComplaint("is back at revision 2")
@@ -375,7 +375,7 @@ func TestNewFollowerSoonReplacesAWriterThatIsGone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			whileFollowing(t, func(w *world, p *process) {
 				c.end(p)
-				time.Sleep(2 * followed.Patience(DefaultInterval))
+				time.Sleep(2 * etcdfollower.Patience(DefaultInterval))
 				w.start("successor")
 				time.Sleep(c.delay)
 				testutil.Equal(w, "the writer", w.report().By, "successor")

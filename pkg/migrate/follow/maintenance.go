@@ -9,7 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -155,7 +155,7 @@ func (m *maintenance) compare(ctx context.Context, version authVersion) error {
 
 // compareKeys reads the bucket as an export would.
 func (m *maintenance) compareKeys(ctx context.Context, file *etcdsnap.File, at record.Revision) error {
-	for giveUp := time.Now().Add(followed.Patience(m.o.Interval)); m.Report().Revision < at; {
+	for giveUp := time.Now().Add(etcdfollower.Patience(m.o.Interval)); m.Report().Revision < at; {
 		if time.Now().After(giveUp) {
 			return fmt.Errorf("the bucket has not reached revision %d", at)
 		}
@@ -175,7 +175,7 @@ func (m *maintenance) compareKeys(ctx context.Context, file *etcdsnap.File, at r
 		return err
 	}
 	m.o.Logger.Info("the bucket equals etcd", "event", logevent.EtcdFollowCompared, "revision", at, "keys", len(s.keys))
-	m.note(func(r *followed.Report) { r.Compared = time.Now().UTC() })
+	m.note(func(r *etcdfollower.Report) { r.Compared = time.Now().UTC() })
 	return nil
 }
 

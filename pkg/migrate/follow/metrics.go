@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/netsy-io/netsy/pkg/base/metric"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 )
 
 // Metrics are a Follower's metrics.
@@ -43,7 +43,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	return m
 }
 
-func (m *Metrics) set(r followed.Report) {
+func (m *Metrics) set(r etcdfollower.Report) {
 	m.revision.Set(float64(r.Revision))
 	m.writer.Set(metric.Bool(r.Writer != ""))
 	m.damaged.Set(metric.Bool(r.Damaged))

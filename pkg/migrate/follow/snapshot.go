@@ -8,7 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -158,7 +158,7 @@ func (f *Follower) storeSnapshot(ctx context.Context) error {
 	if _, err := f.snapshots.Publish(ctx, draft, nil); err != nil {
 		return err
 	}
-	f.note(func(r *followed.Report) { r.Revision, r.Synced = plan.Revision, began })
+	f.note(func(r *etcdfollower.Report) { r.Revision, r.Synced = plan.Revision, began })
 	if g.Cause != "" && g.After < g.Before {
 		f.o.Metrics.gaps.Inc()
 		f.o.Logger.Warn("the bucket lacks some of etcd's revisions", "event", logevent.EtcdFollowGap,

@@ -26,8 +26,8 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -47,7 +47,7 @@ const (
 	passInterval = 22 * time.Second
 	// noticeDelay is the time after which status must show damage: a pass, and the three reports
 	// that a follower may miss before it counts as dead.
-	noticeDelay = passInterval + 3*followed.ReportIntervals*DefaultInterval
+	noticeDelay = passInterval + 3*etcdfollower.ReportIntervals*DefaultInterval
 )
 
 // world is an etcd, a bucket and any number of followers, in simulated time.
@@ -322,8 +322,8 @@ func (w *world) record() registry.Followed {
 	return doc.Followed
 }
 
-func (w *world) report() followed.Report {
-	r, err := followed.ReadReport(w.Context(), w.bucket)
+func (w *world) report() etcdfollower.Report {
+	r, err := etcdfollower.ReadReport(w.Context(), w.bucket)
 	testutil.Must(w, err)
 	return r
 }

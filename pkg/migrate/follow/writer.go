@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 )
 
@@ -34,15 +34,15 @@ func (s *observedTime) observe(stamp, now time.Time) time.Time {
 // writerIsActive reports whether a spare must leave the writer in its place. held is for how long cluster.json has named that writer. A new
 // writer gets time to report and to succeed. Otherwise followers that all fail would keep replacing each other, and each would load the
 // whole bucket.
-func writerIsActive(r followed.Report, writer string, held, interval time.Duration, now time.Time) bool {
+func writerIsActive(r etcdfollower.Report, writer string, held, interval time.Duration, now time.Time) bool {
 	switch {
 	case writer == "":
 		return false
 	case writer != r.Writer:
-		return held < followed.Patience(interval)
+		return held < etcdfollower.Patience(interval)
 	case r.Exited:
 		return false
-	case held < followed.Patience(r.Interval):
+	case held < etcdfollower.Patience(r.Interval):
 		return true
 	}
 	keepsFailing := r.Error != "" && r.Lags(now)
@@ -58,7 +58,7 @@ const leastPatience = 3 * time.Second
 // it has after any outage. Otherwise an outage may have just ended, and it gets time for two attempts.
 func firstPatience(bucketFailed bool, interval time.Duration) time.Duration {
 	if bucketFailed {
-		return followed.Patience(interval)
+		return etcdfollower.Patience(interval)
 	}
 	return max(3*interval, leastPatience)
 }
@@ -75,7 +75,7 @@ func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 	}
 	f.apply(eventNotWriter)
 	f.closeWatch()
-	last, err := followed.ReadReport(ctx, f.o.Store)
+	last, err := etcdfollower.ReadReport(ctx, f.o.Store)
 	if err != nil {
 		return doc, err
 	}
@@ -110,7 +110,7 @@ func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 
 // readRecord reads cluster.json, and first writes it again if it is lost.
 func (f *Follower) readRecord(ctx context.Context) (registry.Cutover, error) {
-	doc, lost, err := followed.ReadDocument(ctx, f.o.Store)
+	doc, lost, err := etcdfollower.ReadDocument(ctx, f.o.Store)
 	switch {
 	case err != nil:
 		return doc.Cutover, err
@@ -151,7 +151,7 @@ func (f *Follower) update(ctx context.Context, change func(*registry.Cutover)) e
 	if err := registry.SwapCutover(ctx, f.o.Store, doc, changed); err != nil {
 		return err
 	}
-	f.note(func(r *followed.Report) { r.Record = changed })
+	f.note(func(r *etcdfollower.Report) { r.Record = changed })
 	signal(f.reportDue)
 	return nil
 }

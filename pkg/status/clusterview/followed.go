@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
@@ -17,12 +17,12 @@ import (
 
 // Followed is the state of a bucket that follows an etcd.
 type Followed struct {
-	Store     string          `json:"store"`
-	EtcdID    string          `json:"etcd_cluster_id"`
-	Follower  followed.Report `json:"follower"`
-	Gaps      []registry.Gap  `json:"gaps"` // within the retained history, or just before it
-	Reach     *RestoreWindow  `json:"restorable"`
-	Encrypted bool            `json:"encrypted"`
+	Store     string              `json:"store"`
+	EtcdID    string              `json:"etcd_cluster_id"`
+	Follower  etcdfollower.Report `json:"follower"`
+	Gaps      []registry.Gap      `json:"gaps"` // within the retained history, or just before it
+	Reach     *RestoreWindow      `json:"restorable"`
+	Encrypted bool                `json:"encrypted"`
 	// SinceWithGaps is the moment from which all but the Gaps can be restored, if that precedes Reach.Since.
 	SinceWithGaps *Moment `json:"any_moment_but_gaps_since,omitempty"`
 
@@ -33,7 +33,7 @@ type Followed struct {
 
 // ReadFollowed reads a bucket's state. Unless the bucket follows an etcd, the result has only the Document.
 func ReadFollowed(ctx context.Context, st objectstore.Store) (*Followed, error) {
-	doc, lost, err := followed.ReadDocument(ctx, st)
+	doc, lost, err := etcdfollower.ReadDocument(ctx, st)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func ReadFollowed(ctx context.Context, st objectstore.Store) (*Followed, error) 
 	}
 	history := doc.Cutover.Followed
 	f.Store, f.EtcdID, f.Encrypted = st.String(), fmt.Sprintf("%x", doc.Cutover.EtcdID), history.Encrypted
-	if f.Follower, err = followed.ReadReport(ctx, st); err != nil {
+	if f.Follower, err = etcdfollower.ReadReport(ctx, st); err != nil {
 		return nil, err
 	}
 	if f.Encrypted && f.Follower.Revision > 0 {

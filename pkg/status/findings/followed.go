@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -111,7 +111,7 @@ func followerFindings(v *clusterview.Followed, now time.Time) (found []Finding) 
 			found = append(found, f)
 		}
 	}
-	patience := followed.Patience(r.Interval)
+	patience := etcdfollower.Patience(r.Interval)
 	isWorking := r.Error == "" && !r.Gone(now)
 	add(isWorking && r.Lags(r.At), attention("The follower is still copying.", "If this lasts, see its log."))
 	add(v.DocumentLost, attention("The bucket has lost its cluster.json.", "A running follower writes it again."))
@@ -130,7 +130,7 @@ func followerFindings(v *clusterview.Followed, now time.Time) (found []Finding) 
 		add(true, attention(h.Describe(now), h.Next()))
 	}
 	if n := len(v.Gaps); n > 0 {
-		add(now.Sub(v.Gaps[n-1].Ended) < followed.GapShown, attention(
+		add(now.Sub(v.Gaps[n-1].Ended) < etcdfollower.GapShown, attention(
 			"The history has a gap: "+clusterview.GapText(v.Gaps[n-1])+".", "The other moments can be restored."))
 	}
 	add(v.Document.Cutover.State == registry.CutoverAborted,

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -36,7 +36,7 @@ func TestVerdictOfFollowed(t *testing.T) {
 		"for the first copy":    {Down, func(v *view) { v.Reach.Since, v.Follower.Revision = nil, 0 }},
 	} {
 		v := &view{
-			Follower: followed.Report{At: now, Synced: now, Revision: 7},
+			Follower: etcdfollower.Report{At: now, Synced: now, Revision: 7},
 			Reach:    &clusterview.RestoreWindow{Since: &clusterview.Moment{}},
 		}
 		c.change(v)

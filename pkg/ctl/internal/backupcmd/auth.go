@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/history/restore"
@@ -34,7 +34,7 @@ func CheckFollowedUsers(ctx context.Context, st objectstore.Store, doc registry.
 	if !doc.Cutover.Follows() || choice == restore.AuthRestored {
 		return nil
 	}
-	if report, _ := followed.ReadReport(ctx, st); report.OldUsers { // without a report, OutdatedWarnings says so
+	if report, _ := etcdfollower.ReadReport(ctx, st); report.OldUsers { // without a report, OutdatedWarnings says so
 		return &restore.AccessError{Unknown: errors.New("they have changed in etcd, and the follower has not copied them")}
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
@@ -23,12 +23,12 @@ func OutdatedWarnings(ctx context.Context, st objectstore.Store, doc registry.Do
 		return []string{fmt.Sprintf("the cutover from etcd is %s, so etcd may have later writes than this copy: "+
 			"use it only if etcd's disks are lost; to return to etcd, run the import with --abort", doc.Cutover.State)}
 	}
-	report, _ := followed.ReadReport(ctx, st) // without it, the age is unknown
+	report, _ := etcdfollower.ReadReport(ctx, st) // without it, the age is unknown
 	end, err := objectlog.FindEnd(ctx, st)
 	return followerWarnings(report, err == nil && end.Last.Revision < report.Revision, time.Now())
 }
 
-func followerWarnings(r followed.Report, lostEnd bool, now time.Time) []string {
+func followerWarnings(r etcdfollower.Report, lostEnd bool, now time.Time) []string {
 	r = r.WrittenAt(r.At.Add(min(r.Ahead, 0))) // the earlier time, because a copy of the bucket has new dates
 	lacks := "may lack the last seconds of writes"
 	switch {

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
@@ -269,7 +269,7 @@ func (p destination) empty(ctx context.Context) error {
 
 func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) {
 	found, unknown := registry.DocumentOf(command.SourceCluster(ctx, r.source, r.clusterID))
-	if copied, lost, _ := followed.ReadDocument(ctx, r.source); lost {
+	if copied, lost, _ := etcdfollower.ReadDocument(ctx, r.source); lost {
 		found, unknown = copied, nil
 	}
 	cluster := found.Cluster

@@ -6,7 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
@@ -26,7 +26,7 @@ func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
 func (b *Bucket) ReadDocument(ctx context.Context) (registry.Document, error) {
 	doc, err := registry.DocumentOf(b.Registry.Cluster(ctx))
 	if doc.Kind == registry.KindAbsent {
-		if copied, lost, _ := followed.ReadDocument(ctx, b.Store); lost {
+		if copied, lost, _ := etcdfollower.ReadDocument(ctx, b.Store); lost {
 			return copied, nil
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/wait"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -57,7 +57,7 @@ func adviseEtcd(c *command.Call) {
 
 func warnOfGaps(c *command.Call, doc registry.Cutover) {
 	for _, g := range doc.Followed.Gaps {
-		if g.After > 0 && time.Since(g.Ended) < followed.GapShown {
+		if g.After > 0 && time.Since(g.Ended) < etcdfollower.GapShown {
 			fmt.Fprintf(c.Stderr, "warning: no deletion between the revisions %d and %d can be found, because of a gap until %s: "+
 				"--at %[1]d restores the state before it\n", g.After, g.Before, table.Time(g.Ended))
 		}
@@ -184,7 +184,7 @@ func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) (recor
 
 // awaitFollower gives a running follower time to store a revision, and returns the bucket's last one.
 func awaitFollower(ctx context.Context, b *command.Bucket, want record.Revision) (record.Revision, error) {
-	report, err := followed.ReadReport(ctx, b.Store)
+	report, err := etcdfollower.ReadReport(ctx, b.Store)
 	if err != nil {
 		return 0, err
 	}

@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/followed"
+	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/status/findings"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -234,10 +234,10 @@ func (b *backup) renewCA() {
 
 func (b *backup) dieWithFastClock() {
 	b.f.Kill()
-	r, err := followed.ReadReport(b.Context(), b.store())
+	r, err := etcdfollower.ReadReport(b.Context(), b.store())
 	b.must(err)
 	r.By = "another-machine"
-	b.must(followed.WriteReport(b.Context(), b.store(), r.WrittenAt(time.Now().Add(2*time.Hour))))
+	b.must(etcdfollower.WriteReport(b.Context(), b.store(), r.WrittenAt(time.Now().Add(2*time.Hour))))
 	b.statusSays(3, "has died")
 	b.follow()
 }

@@ -1,6 +1,6 @@
-// Package followed reads and writes what the follower of an etcd tells others through the bucket.
+// Package etcdfollower reads and writes what the follower of an etcd tells others through the bucket.
 // pkg/migrate/follow/DESIGN.md has the rules.
-package followed
+package etcdfollower
 
 import (
 	"context"
