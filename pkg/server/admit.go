@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/bucket/trust"
@@ -28,7 +28,7 @@ const movePoll = 500 * time.Millisecond
 
 // admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must not
 // write to the bucket before it is admitted. It must call proc.leave when it stops, even if admit failed.
-func (proc *process) admit(ctx context.Context, role keyring.Role) error {
+func (proc *process) admit(ctx context.Context, role presence.Role) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	announceMove := sync.OnceFunc(func() {
 		proc.status.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting for the move
@@ -80,7 +80,7 @@ func (proc *process) showWaiting(event, message string, err error) {
 
 // decide surveys the bucket and makes one admission decision. Normal startup, --check and the compactor's --once all
 // use it.
-func (proc *process) decide(ctx context.Context, role keyring.Role) error {
+func (proc *process) decide(ctx context.Context, role presence.Role) error {
 	state := proc.survey(ctx)
 	if state.Kind() == bucket.Cluster {
 		proc.adoptClusterID(state.Head())
@@ -103,7 +103,7 @@ func (proc *process) decide(ctx context.Context, role keyring.Role) error {
 	} else if err != nil {
 		return err
 	}
-	proc.adoptSettings(settings.Role(role), recorded, state.Head() == nil)
+	proc.adoptSettings(role, recorded, state.Head() == nil)
 	return nil
 }
 
@@ -119,8 +119,8 @@ func (proc *process) survey(ctx context.Context) *bucket.State {
 
 // checkAdmission runs the checks that a start and its rehearsal share, around a call of package admission.
 // It sets proc.decision, and returns the cluster's recorded settings.
-func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none settings.Record, err error) {
-	if role != keyring.RoleCompactor {
+func (proc *process) checkAdmission(ctx context.Context, role presence.Role, admit func(admission.Process) (admission.Decision, error)) (none settings.Record, err error) {
+	if role != presence.Compactor {
 		if err := proc.prepareNetwork(ctx); err != nil {
 			return none, err
 		}
@@ -132,7 +132,7 @@ func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admi
 	if err != nil {
 		return none, err
 	}
-	if role == keyring.RoleElector && proc.TrustsBucket() {
+	if role == presence.Elector && proc.TrustsBucket() {
 		err = proc.checkElectorName(ctx, doc)
 	}
 	return doc.Record, err
@@ -142,7 +142,7 @@ func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admi
 // process would overwrite the other elector's certificate, and that elector would exit.
 func (proc *process) checkElectorName(ctx context.Context, doc *settings.Document) error {
 	address := ""
-	if p := doc.Find(settings.Elector, proc.NodeID); p != nil {
+	if p := doc.Find(presence.Elector, proc.NodeID); p != nil {
 		address = p.Address
 	} else if h, _ := leaderlock.Read(ctx, proc.store, elector.LockKey, proc.Cluster.ClusterID); h.LeaderID == "elector-"+proc.NodeID {
 		address = h.Address // an elector of an earlier version has no report, and shows its address only in the lock
@@ -175,15 +175,15 @@ func (proc *process) prepareNetwork(ctx context.Context) error {
 	return err
 }
 
-func (proc *process) describe(role keyring.Role) admission.Process {
+func (proc *process) describe(role presence.Role) admission.Process {
 	p := admission.Process{Role: role, ClusterID: proc.Cluster.ClusterID, HasKey: proc.Cluster.Encryption.Key != "", MayBegin: proc.options.mayBegin()}
-	if role != keyring.RoleCompactor {
+	if role != presence.Compactor {
 		p.Prober, p.Initial, p.StoodBy = proc.network(), proc.options.initial(), proc.reporter != nil
 	}
 	if proc.TrustsBucket() {
 		p.Trust = registry.TrustBucket
 	}
-	if role == keyring.RoleNode {
+	if role == presence.Node {
 		p.DataDir, p.OpensPorts = proc.DataDir, proc.opensPorts()
 		p.GuessedAddress = proc.GuessesAddress()
 		p.Node = registry.Node{NodeID: proc.NodeID, ClientURLs: []string{"https://" + proc.AdvertiseClient}, PeerURLs: []string{"https://" + proc.AdvertisePeer}}

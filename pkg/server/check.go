@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
@@ -51,8 +52,8 @@ type checks struct {
 	bad   int
 }
 
-var programRoles = map[config.Program]keyring.Role{
-	config.NodeProgram: keyring.RoleNode, config.ElectorProgram: keyring.RoleElector, config.CompactorProgram: keyring.RoleCompactor,
+var programRoles = map[config.Program]presence.Role{
+	config.NodeProgram: presence.Node, config.ElectorProgram: presence.Elector, config.CompactorProgram: presence.Compactor,
 }
 
 // Check implements --check, after the settings have been validated. The argument once is the compactor's --once flag.
@@ -63,12 +64,12 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 	c := &checks{process: newBareProcess(o), out: out}
 	c.scheduled = once
 	defer c.closeStores()
-	if role == keyring.RoleNode {
+	if role == presence.Node {
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
 		recallNodeID(ctx, p)
 	}
 	c.ports(ctx, role)
-	dials := role != keyring.RoleCompactor && c.usesTCP()
+	dials := role != presence.Compactor && c.usesTCP()
 	if dials && !c.TrustsBucket() {
 		if c.source, err = identity.Open(identity.Options{Files: c.TLS}); err != nil {
 			return err
@@ -77,7 +78,7 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 	if c.store = c.bucket(ctx); c.store != nil {
 		c.defects(ctx)
 		mayHaveProxy := c.Cluster.Storage.Provider != config.ProviderFile
-		if mayHaveProxy && role != keyring.RoleElector { // an elector writes only small documents
+		if mayHaveProxy && role != presence.Elector { // an elector writes only small documents
 			c.largeUpload(ctx)
 		}
 		if c.admitted(ctx, role) {
@@ -87,7 +88,7 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 			c.others(ctx)
 		}
 	}
-	if role == keyring.RoleCompactor || p.WithCompactor {
+	if role == presence.Compactor || p.WithCompactor {
 		c.secondBucket(ctx)
 	}
 	return c.result()
@@ -100,12 +101,12 @@ func (c *checks) result() error {
 	return nil
 }
 
-func (c *checks) ports(ctx context.Context, role keyring.Role) {
+func (c *checks) ports(ctx context.Context, role presence.Role) {
 	p := c.Process
 	for _, l := range []port{
 		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},
 	} {
-		if l.addr == "" || (l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector) {
+		if l.addr == "" || (l.setting == "NETSY_BIND_ELECTION" && role == presence.Node && !p.WithElector) {
 			continue
 		}
 		c.note("port "+l.addr, l.forRehearsal().Check(ctx))
@@ -180,7 +181,7 @@ type missingDir struct {
 func (m missingDir) String() string { return m.path }
 
 // admitted reports whether a start would be admitted, now or after a cutover. Waiting for a move is no failure.
-func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
+func (c *checks) admitted(ctx context.Context, role presence.Role) bool {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	what, err := fmt.Sprintf("this %s in this bucket", role), c.decide(ctx, role)

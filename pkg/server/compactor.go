@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -37,7 +37,7 @@ func runCompactor(ctx context.Context, o Options, dir string) error {
 		return err
 	}
 	defer proc.leave(ctx)
-	if err := proc.admit(ctx, keyring.RoleCompactor); err != nil {
+	if err := proc.admit(ctx, presence.Compactor); err != nil {
 		return errors.Join(unlessStopped(ctx, o.Logger, err), health.close())
 	}
 	if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
@@ -71,7 +71,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 		return compactor.Report{}, err
 	}
 	proc.scheduled = true
-	err = retry.Request(ctx, func() error { return proc.decide(ctx, keyring.RoleCompactor) })
+	err = retry.Request(ctx, func() error { return proc.decide(ctx, presence.Compactor) })
 	if err == nil {
 		err = proc.readKeys(ctx)
 	}

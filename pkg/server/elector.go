@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -45,7 +45,7 @@ func runElector(ctx context.Context, o Options) error {
 	}
 	defer proc.leave(ctx)
 	var e *elector.Elector
-	err = proc.startOrStandBy(ctx, keyring.RoleElector, func() (err error) {
+	err = proc.startOrStandBy(ctx, presence.Elector, func() (err error) {
 		e, err = proc.openElector(ctx)
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -19,7 +20,7 @@ const localKeyringPoll = 2 * time.Second
 
 // openKeys attaches the keyring to the process's store, or checks that the bucket needs no keyring. It waits for the
 // bucket and the KMS. The process must call proc.leave when it stops, even if openKeys failed.
-func (proc *process) openKeys(ctx context.Context, role keyring.Role) error {
+func (proc *process) openKeys(ctx context.Context, role presence.Role) error {
 	master, err := proc.masterKey()
 	if err != nil || proc.decision.WithoutKey {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/migrate/follow"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
@@ -113,7 +113,7 @@ func (proc *process) admitFollower(ctx context.Context, etcd *remote.Client) err
 	for {
 		switch err := follow.Claim(ctx, etcd, proc.store, secrecyOf(proc.Process)); {
 		case err == nil:
-			return proc.openKeys(ctx, keyring.RoleCompactor)
+			return proc.openKeys(ctx, presence.Compactor)
 		case follow.IsFinal(err):
 			return err
 		case ctx.Err() == nil:
@@ -167,7 +167,7 @@ func CheckFollower(ctx context.Context, o Options, f Following, out io.Writer) e
 	defer etcd.Close()
 	c := &checks{process: newBareProcess(o), out: out}
 	defer c.closeStores()
-	c.ports(ctx, keyring.RoleCompactor)
+	c.ports(ctx, presence.Compactor)
 	c.note("temporary files (--dir)", checkDir(ctx, etcd, f.Dir))
 	if c.store = c.bucket(ctx); c.store != nil {
 		_, err := follow.Admit(ctx, etcd, c.store, secrecyOf(o.Settings))

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -39,7 +39,7 @@ func TestDefaultListenerNeedsSockDiag(t *testing.T) {
 	p.Listeners = config.Listeners{ClientURLs: "http://" + testutil.FreeAddr(t), IsDefault: true}
 	tryOut := func() (checked string, started error) {
 		var out strings.Builder
-		(&checks{process: newBareProcess(silent(p)), out: &out}).ports(t.Context(), keyring.RoleNode)
+		(&checks{process: newBareProcess(silent(p)), out: &out}).ports(t.Context(), presence.Node)
 		_, err := newProcess(t.Context(), silent(p))
 		return out.String(), err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -96,7 +97,7 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 	own.Snapshot.ThresholdRecords = 1
 	d, err := newStoreProcess(t.Context(), silent(&config.Process{Cluster: &own}))
 	if err == nil {
-		err = d.decide(t.Context(), keyring.RoleCompactor)
+		err = d.decide(t.Context(), presence.Compactor)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -113,8 +114,8 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 // described parses a metric's description, which the library exposes only as text.
 var described = regexp.MustCompile(`^Desc\{fqName: "([^"]*)", help: "(.*?)", (?:unit: "[^"]*", )?constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}$`)
 
-// presence documents when the metrics of each role are exported. TestRoles verifies it.
-var presence = map[string]string{
+// presentWhen documents when the metrics of each role are exported. TestRoles verifies it.
+var presentWhen = map[string]string{
 	"netsy_backup":   "Only in a process that keeps a second bucket.\n\n",
 	"netsy_elector":  "Only while the elector leads.\n\n",
 	"netsy_follower": "Only with `--follow-etcd`.\n\n",
@@ -148,7 +149,7 @@ func lists(t *testing.T, regs ...*prometheus.Registry) string {
 	var b strings.Builder
 	for _, part := range sorted(items) {
 		slices.Sort(items[part])
-		fmt.Fprintf(&b, "\n### `%s`\n\n%s%s\n", part, presence[part], strings.Join(slices.Compact(items[part]), "\n"))
+		fmt.Fprintf(&b, "\n### `%s`\n\n%s%s\n", part, presentWhen[part], strings.Join(slices.Compact(items[part]), "\n"))
 	}
 	return b.String() + "\n"
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -94,7 +94,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	if err := s.serveHealth(proc); err != nil {
 		return err
 	}
-	err = proc.startOrStandBy(ctx, keyring.RoleNode, func() error { return s.serve(ctx, proc) })
+	err = proc.startOrStandBy(ctx, presence.Node, func() error { return s.serve(ctx, proc) })
 	if !s.started {
 		return s.notStarted(ctx, o, err)
 	}
@@ -143,8 +143,8 @@ func (s *nodeStart) serve(ctx context.Context, proc *process) (err error) {
 
 // openProbes opens the metrics listeners, unless a cutover is ahead: their ports are then still etcd's.
 func (s *nodeStart) openProbes(ctx context.Context, proc *process) (*metricsListeners, error) {
-	decide := func() error { return proc.decide(ctx, keyring.RoleNode) }
-	if proc.mayStandBy(keyring.RoleNode) && !s.hadData && admission.IsCache(ctx, proc.DataDir) {
+	decide := func() error { return proc.decide(ctx, presence.Node) }
+	if proc.mayStandBy(presence.Node) && !s.hadData && admission.IsCache(ctx, proc.DataDir) {
 		// This node has stood by. After a reboot it may start before etcd, and would take etcd's metrics port. So it asks
 		// the bucket first whether the cutover is still ahead.
 		if err := s.fatalAdmissionError(proc.awaitStorage(ctx, decide)); err != nil {
@@ -152,7 +152,7 @@ func (s *nodeStart) openProbes(ctx context.Context, proc *process) (*metricsList
 		}
 	}
 	probes, err := proc.listeners.openMetricsListeners(proc.metrics, proc.startingReason)
-	if err == nil || !proc.mayStandBy(keyring.RoleNode) {
+	if err == nil || !proc.mayStandBy(presence.Node) {
 		return probes, err
 	}
 	// A port is in use. If a cutover is ahead, etcd has it and the node should stand by. So ask the bucket before reporting the

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -29,7 +30,7 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 		}
 		record, err := proc.readRecord(ctx, proc.store)
 		if err == nil {
-			proc.adoptSettings(settings.Compactor, record, false)
+			proc.adoptSettings(presence.Compactor, record, false)
 		}
 		return err
 	})

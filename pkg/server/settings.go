@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -71,7 +72,7 @@ func (s *settingsSync) recorded() (settings.Process, settings.Record) {
 }
 
 // adoptSettings takes the record with which the process starts.
-func (proc *process) adoptSettings(role settings.Role, r settings.Record, founding bool) {
+func (proc *process) adoptSettings(role presence.Role, r settings.Record, founding bool) {
 	self, conflicts := settings.Start(proc.Process, role, r)
 	for _, c := range conflicts {
 		proc.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
@@ -82,17 +83,17 @@ func (proc *process) adoptSettings(role settings.Role, r settings.Record, foundi
 		self.Health = proc.BindHealth
 	}
 	self.WantsCopy = proc.Cluster.Backup.Bucket != ""
-	if role != settings.Node {
+	if role != presence.Node {
 		self.Version = version.String()
 	}
-	if role == settings.Elector {
+	if role == presence.Elector {
 		self.Address = proc.AdvertiseElection
 	}
 	if proc.WithElector {
-		self.BuiltIn = append(self.BuiltIn, settings.Elector)
+		self.BuiltIn = append(self.BuiltIn, presence.Elector)
 	}
 	if proc.WithCompactor {
-		self.BuiltIn = append(self.BuiltIn, settings.Compactor)
+		self.BuiltIn = append(self.BuiltIn, presence.Compactor)
 	}
 	self.Scheduled = proc.scheduled
 	if proc.scheduled { // one report stands for all runs, whose host names may differ
@@ -129,7 +130,7 @@ func (s *settingsSync) sync(ctx context.Context, also func(*settings.Document)) 
 	defer cancel()
 	defer s.lock()()
 	s.self.Hazards = hazards
-	if s.self.Role != settings.Node && time.Since(s.self.Seen) >= settings.ReportEvery {
+	if s.self.Role != presence.Node && time.Since(s.self.Seen) >= settings.ReportEvery {
 		s.self.Seen = time.Now().UTC()
 	}
 	doc, err := settings.Update(ctx, s.store(), func(doc *settings.Document) (err error) {
@@ -148,7 +149,7 @@ func (s *settingsSync) sync(ctx context.Context, also func(*settings.Document)) 
 			return p.Scheduled && !s.self.Scheduled
 		})
 		doc.Record = settings.Settle(doc.Record, running, s.founding)
-		if !doc.Complete && s.self.Role == settings.Node {
+		if !doc.Complete && s.self.Role == presence.Node {
 			doc.Complete, err = s.allNodesReport(ctx, doc)
 		}
 		doc.Awaited = settings.Await(doc, time.Now().UTC())
@@ -165,7 +166,7 @@ func (s *settingsSync) sync(ctx context.Context, also func(*settings.Document)) 
 // allNodesReport reports whether every registered node has reported its settings.
 func (s *settingsSync) allNodesReport(ctx context.Context, doc *settings.Document) (bool, error) {
 	nodes, _, err := registry.New(s.store(), s.own.Cluster.ClusterID).NewNodeList().Refresh(ctx)
-	silent := func(n registry.Node) bool { return doc.Find(settings.Node, n.NodeID) == nil }
+	silent := func(n registry.Node) bool { return doc.Find(presence.Node, n.NodeID) == nil }
 	return err == nil && !slices.ContainsFunc(nodes, silent), err
 }
 
@@ -230,7 +231,7 @@ func (p *primaryDuties) forgetAbsent(doc *settings.Document, epoch record.Epoch)
 	}
 	members := p.node.ClusterState().GetMembers()
 	doc.Forget(func(x settings.Process) bool {
-		if x.Role != settings.Node || slices.ContainsFunc(members, func(m *pb.Member) bool { return m.NodeId == x.Name }) {
+		if x.Role != presence.Node || slices.ContainsFunc(members, func(m *pb.Member) bool { return m.NodeId == x.Name }) {
 			return false
 		}
 		p.absent[x.Name] = cmp.Or(before[x.Name], time.Now())

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
@@ -25,7 +26,7 @@ import (
 
 // startOrStandBy calls start. If that finds a cutover ahead, the node or elector stands by, and calls
 // start again after the hand-over.
-func (proc *process) startOrStandBy(ctx context.Context, role keyring.Role, start func() error) (err error) {
+func (proc *process) startOrStandBy(ctx context.Context, role presence.Role, start func() error) (err error) {
 	if err := start(); !errors.Is(err, admission.ErrCutoverPending) {
 		return err
 	}
@@ -53,9 +54,9 @@ func (proc *process) startOrStandBy(ctx context.Context, role keyring.Role, star
 }
 
 // mayStandBy reports whether a cutover that is ahead makes the process stand by, instead of only waiting.
-func (proc *process) mayStandBy(role keyring.Role) bool {
+func (proc *process) mayStandBy(role presence.Role) bool {
 	hasStoodBy := proc.reporter != nil
-	return role != keyring.RoleCompactor && !hasStoodBy
+	return role != presence.Compactor && !hasStoodBy
 }
 
 func (proc *process) disk() standing.Disk {
@@ -70,14 +71,14 @@ func (proc *process) reportServing(ctx context.Context, ready func() bool) {
 		if !beganByCutover || !standing.IsAwaited(ctx, proc.store, proc.NodeID) {
 			return
 		}
-		reporter = standby.StartReporter(ctx, proc.store, standbyServer{proc, keyring.RoleNode}.report(standby.Starting), proc.log)
+		reporter = standby.StartReporter(ctx, proc.store, standbyServer{proc, presence.Node}.report(standby.Starting), proc.log)
 		defer reporter.Close(nil)
 	}
 	standing.ReportServing(ctx, reporter, ready)
 }
 
 // rehearseAdmission checks that the process would be admitted once the cutover has handed over.
-func (proc *process) rehearseAdmission(ctx context.Context, role keyring.Role, state *bucket.State, dirIsOpen bool) error {
+func (proc *process) rehearseAdmission(ctx context.Context, role presence.Role, state *bucket.State, dirIsOpen bool) error {
 	_, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
 		p.DirIsOpen = dirIsOpen
 		return admission.Rehearse(ctx, state, p)
@@ -88,13 +89,13 @@ func (proc *process) rehearseAdmission(ctx context.Context, role keyring.Role, s
 // standbyServer has the functions of a standing.Server.
 type standbyServer struct {
 	*process
-	role keyring.Role
+	role presence.Role
 }
 
 func (s standbyServer) report(state standby.State) standby.Report {
 	p := s.describe(s.role)
 	return standby.Report{
-		Role: standby.Role(s.role), Name: s.NodeID, Elects: s.elects(),
+		Role: s.role, Name: s.NodeID, Elects: s.elects(),
 		Version: version.String(), Protocol: protocol.Current, ClusterID: p.ClusterID, Trust: p.Trust, HasKey: p.HasKey,
 		State: state,
 	}
@@ -144,7 +145,7 @@ func (s standbyServer) rehearseKey(ctx context.Context) (objectstore.Store, erro
 // keysToWrite returns one key of each kind that the process writes before the cluster serves.
 func (s standbyServer) keysToWrite() []string {
 	keys, certified := []string{registry.ClusterKey}, identity.RoleElector
-	if s.role == keyring.RoleNode {
+	if s.role == presence.Node {
 		keys = append(keys, registry.NodeKey(s.NodeID), objectlog.ChunkKey(1))
 		certified = identity.RolePeer
 	}
@@ -160,7 +161,7 @@ func (s standbyServer) keysToWrite() []string {
 	return keys
 }
 
-func (s standbyServer) elects() bool { return s.role == keyring.RoleElector || s.WithElector }
+func (s standbyServer) elects() bool { return s.role == presence.Elector || s.WithElector }
 
 // portsToOpen returns the sockets that the start opens after the hand-over.
 func (s standbyServer) portsToOpen() (ports []standing.Port) {
@@ -169,7 +170,7 @@ func (s standbyServer) portsToOpen() (ports []standing.Port) {
 			ports = append(ports, p.forRehearsal())
 		}
 	}
-	isNode, given := s.role == keyring.RoleNode, s.options.Sockets
+	isNode, given := s.role == presence.Node, s.options.Sockets
 	add(isNode && given.Client == nil, port{"NETSY_BIND_CLIENT", s.BindClient})
 	add(isNode && given.Peer == nil, port{"NETSY_BIND_PEER", s.BindPeer})
 	add(s.elects(), port{"NETSY_BIND_ELECTION", s.BindElection})

@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
@@ -284,7 +285,7 @@ func TestElectorKeepsWaitingForStoppedNodes(t *testing.T) {
 	inLAN(t, func(l *lan) {
 		b := l.followed()
 		l.start(b.command("elector", "e"))
-		report := standby.Report{Role: standby.Node, Name: "n", State: standby.Failing}
+		report := standby.Report{Role: presence.Node, Name: "n", State: standby.Failing}
 		node := standby.StartReporter(l.Context(), b.Store, report, hclog.NewNullLogger())
 		b.handOver()
 		b.settle()

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -22,9 +22,9 @@ import (
 // join admits a node or an elector. Without a CA, it also creates the process's certificate and publishes it in the
 // bucket.
 func (proc *process) join(ctx context.Context, role identity.Role) (err error) {
-	holder := keyring.RoleNode
+	holder := presence.Node
 	if role == identity.RoleElector {
-		holder = keyring.RoleElector
+		holder = presence.Elector
 	}
 	if err := proc.admit(ctx, holder); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (proc *process) leave(ctx context.Context) {
 func (proc *process) replacePrevious(ctx context.Context) (err error) {
 	old := proc.decision.Previous
 	if proc.keys != nil { // check the id again, because the process may have waited a long time for the KMS
-		old, err = admission.CheckID(ctx, proc.store, proc.describe(keyring.RoleNode))
+		old, err = admission.CheckID(ctx, proc.store, proc.describe(presence.Node))
 	}
 	if old == nil {
 		return err

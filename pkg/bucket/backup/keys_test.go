@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/history/restore"
@@ -55,7 +56,7 @@ func (w *keyedWorld) switchOn() {
 	t := w.t
 	master, err := keyring.ParseMaster(w.master)
 	must(t, err)
-	w.ring, err = keyring.Join(t.Context(), keyring.Options{Store: w.Store, Master: master, Role: keyring.RoleNode, Name: "node-1"})
+	w.ring, err = keyring.Join(t.Context(), keyring.Options{Store: w.Store, Master: master, Role: presence.Node, Name: "node-1"})
 	must(t, err)
 	recovery, err := keyring.ParseMaster(w.recovery)
 	must(t, err)

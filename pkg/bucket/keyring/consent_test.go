@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -42,7 +43,7 @@ func TestCancel(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		f.elect(nil)()
 		f.write(nil)
-		o := Options{Store: memstore.New(time.Now), Master: fileKey(1), Role: RoleNode, Name: "stray", Dir: f.TempDir()}
+		o := Options{Store: memstore.New(time.Now), Master: fileKey(1), Role: presence.Node, Name: "stray", Dir: f.TempDir()}
 		_, err := Join(f.ctx, o)
 		f.ok(err)
 		o.Store = nil

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -176,7 +177,7 @@ func (f *fixture) start(o Options) *process {
 	}
 	r, err := Join(f.ctx, o)
 	f.ok(err)
-	if o.Role == RoleNode {
+	if o.Role == presence.Node {
 		f.register(o.Name, true)
 	}
 	ctx, cancel := context.WithCancel(f.ctx)
@@ -190,7 +191,7 @@ func (f *fixture) start(o Options) *process {
 
 func (f *fixture) node(name string, m Master) *process {
 	f.Helper()
-	return f.start(Options{Master: m, Role: RoleNode, Name: name})
+	return f.start(Options{Master: m, Role: presence.Node, Name: name})
 }
 
 func (f *fixture) register(name string, hasKey bool) {

@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 // A restored cluster's keys can't sign a keyring for its source, or for another restore.
 func TestForkSignsOnlyForItself(t *testing.T) {
 	inFixture(t, func(f *fixture) {
-		o := Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a", Dir: f.TempDir()}
+		o := Options{Store: f.store, Master: fileKey(1), Role: presence.Node, Name: "a", Dir: f.TempDir()}
 		source, err := Join(f.ctx, o)
 		f.ok(err)
 		fork, err := source.Fork(f.ctx, memstore.New(time.Now))

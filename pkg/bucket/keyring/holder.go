@@ -11,18 +11,10 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-)
-
-// Role is the kind of a server process.
-type Role string
-
-const (
-	RoleNode      Role = "node"
-	RoleElector   Role = "elector"
-	RoleCompactor Role = "compactor"
 )
 
 const (
@@ -37,7 +29,7 @@ const (
 // Holder is a running process's report of the keys that it uses, stored in keyholders/{role}/{name}. It is not
 // authenticated: a forgery can make a step happen earlier or later, but reveals no secret.
 type Holder struct {
-	Role   Role           `json:"role"`
+	Role   presence.Role  `json:"role"`
 	Name   string         `json:"name"`
 	Master string         `json:"master_key"`
 	Seq    int64          `json:"seq"`               // newest version of the keyring that the process has read
@@ -131,7 +123,7 @@ func readHolders(ctx context.Context, st objectstore.Store, p processes) (holder
 		registered := slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.NodeID == h.Name && n.HasKey })
 		// A node that was killed is deregistered long before its holder expires, so ignore the holders of unregistered
 		// nodes. Keep recent holders, because a starting node isn't registered yet.
-		if h.Role != RoleNode || registered || p.now.Sub(o.Modified) < time.Minute {
+		if h.Role != presence.Node || registered || p.now.Sub(o.Modified) < time.Minute {
 			holders = append(holders, h)
 		}
 	}

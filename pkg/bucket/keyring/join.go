@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -25,7 +26,7 @@ import (
 type Options struct {
 	Store  objectstore.Store
 	Master Master
-	Role   Role
+	Role   presence.Role
 	Name   string
 	// WithoutNodes makes the process take the steps that nodes otherwise do.
 	WithoutNodes bool

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -71,7 +72,7 @@ func TestProcessThatWasKilledOrPaused(t *testing.T) {
 		a := f.node("a", fileKey(1))
 		f.elect(a.Ring)
 		f.add(a.Ring, fileKey(2), KindFile)
-		paused := f.start(Options{Master: fileKey(2), Role: RoleCompactor, Name: "Host.example"})
+		paused := f.start(Options{Master: fileKey(2), Role: presence.Compactor, Name: "Host.example"})
 		f.ok(paused.kill())
 		admin := f.open(fileKey(1))
 		first := admin.Document().Active
@@ -158,7 +159,7 @@ func killedAt(f *fixture, victim, how string, step int64) (died bool) {
 	dying := fault.New(f.store)
 	stores := map[string]objectstore.Store{"netsyctl": f.store, "node": f.store}
 	stores[victim] = dying
-	a := f.start(Options{Store: stores["node"], Master: fileKey(1), Role: RoleNode, Name: "a"})
+	a := f.start(Options{Store: stores["node"], Master: fileKey(1), Role: presence.Node, Name: "a"})
 	f.elect(a.Ring)
 	f.add(a.Ring, fileKey(2), KindFile)
 	b := f.node("b", fileKey(1))

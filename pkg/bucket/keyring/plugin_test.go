@@ -14,6 +14,7 @@ import (
 	kmsapi "k8s.io/kms/apis/v2"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
@@ -109,7 +110,7 @@ func TestKMSIsAskedAgainBeforeItsKeyCountsAsWrong(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		f.create(&fakeKMS{KeyFile: fileKey(1)})
 		kms := &fakeKMS{KeyFile: fileKey(2)}
-		o := Options{Store: f.store, Master: kms, Role: RoleNode, Name: "a"}
+		o := Options{Store: f.store, Master: kms, Role: presence.Node, Name: "a"}
 		_, err := Join(f.ctx, o)
 		f.fails(err, ErrWrongKey, "")
 		o.Waiting = func(error) { kms.KeyFile = fileKey(1) }

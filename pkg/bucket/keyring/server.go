@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/metric"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -66,7 +67,7 @@ func (r *Ring) Run(ctx context.Context) error {
 		if errors.Is(err, ErrForeign) || errors.Is(err, ErrUnsupported) {
 			fault = err
 		}
-		if err = errors.Join(err, r.report(ctx, fault)); err == nil && (s.Role == RoleNode || s.WithoutNodes) {
+		if err = errors.Join(err, r.report(ctx, fault)); err == nil && (s.Role == presence.Node || s.WithoutNodes) {
 			err = r.advance(ctx)
 		}
 		switch {

@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -52,7 +53,7 @@ func TestNoNewKeyringOverEncryptedFiles(t *testing.T) {
 				f.put(key, f.file(r, 9))
 			}
 			f.remove(Key)
-			_, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a"})
+			_, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: presence.Node, Name: "a"})
 			f.fails(err, ErrLost, key)
 			_, err = Read(f.ctx, f.store)
 			f.fails(err, ErrNoKeyring, "")
@@ -80,11 +81,11 @@ func TestWrongOrMissingKey(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		f.ok(CheckPlain(f.ctx, f.store, ""))
 		dir := f.TempDir()
-		a := f.start(Options{Master: fileKey(1), Role: RoleNode, Name: "a", Dir: dir})
+		a := f.start(Options{Master: fileKey(1), Role: presence.Node, Name: "a", Dir: dir})
 		f.write(a.Ring)
 		needed, before := "key file "+fileKey(1).ID(), f.document()
 		for _, m := range []Master{fileKey(2), &fakeKMS{KeyFile: fileKey(2)}} {
-			_, err := Join(f.ctx, Options{Store: f.store, Master: m, Role: RoleElector, Name: "e"})
+			_, err := Join(f.ctx, Options{Store: f.store, Master: m, Role: presence.Elector, Name: "e"})
 			f.fails(err, ErrWrongKey, needed)
 		}
 		f.fails(f.readLog(f.open(nil)), datafile.ErrKey, needed)
@@ -131,7 +132,7 @@ func TestSwitchOn(t *testing.T) {
 		paused := f.node("c", fileKey(1))
 		f.ok(paused.kill())
 
-		f.elect(f.start(Options{Master: fileKey(1), Role: RoleElector, Name: "e"}).Ring)
+		f.elect(f.start(Options{Master: fileKey(1), Role: presence.Elector, Name: "e"}).Ring)
 		awaitPolls()
 		if s := f.status(); s.State != StateStarting {
 			f.Fatal(s)
@@ -197,7 +198,7 @@ func TestPendingKeyringPutBack(t *testing.T) {
 			f.Errorf("netsyctl writes what it has decrypted into a plain file: %v", err)
 		}
 		// Don't call Run, which would continue to the next step.
-		node, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a"})
+		node, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: presence.Node, Name: "a"})
 		f.ok(err)
 		if key, err := node.WriteKey(f.ctx); key == nil {
 			f.Errorf("it writes plain files: %v", err)
@@ -219,7 +220,7 @@ func TestKeyringIsPutBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFixture(t, func(f *fixture) {
-				o := Options{Master: fileKey(1), Role: RoleNode, Name: "a", Dir: f.TempDir()}
+				o := Options{Master: fileKey(1), Role: presence.Node, Name: "a", Dir: f.TempDir()}
 				a := f.start(o)
 				f.elect(a.Ring)
 				old := f.document()
@@ -256,7 +257,7 @@ func TestKeyringIsPutBack(t *testing.T) {
 // Another cluster's keyring may open with the same master key.
 func TestAnotherKeyring(t *testing.T) {
 	inFixture(t, func(f *fixture) {
-		o := Options{Master: fileKey(1), Role: RoleNode, Name: "a", Dir: f.TempDir()}
+		o := Options{Master: fileKey(1), Role: presence.Node, Name: "a", Dir: f.TempDir()}
 		a := f.start(o)
 		f.elect(a.Ring)
 		own := a.Document()
@@ -283,7 +284,7 @@ func TestKMSThatIsDown(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		kms := &fakeKMS{KeyFile: fileKey(1)}
 		var waited atomic.Int64
-		o := Options{Master: kms, Role: RoleNode, Name: "a", Waiting: func(err error) {
+		o := Options{Master: kms, Role: presence.Node, Name: "a", Waiting: func(err error) {
 			if err != nil && waited.Add(1)%5 == 0 {
 				kms.down.Store(false)
 			}
@@ -311,7 +312,7 @@ func TestKMSThatIsDown(t *testing.T) {
 func TestIdleRequests(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		var trace fault.Trace
-		a := f.start(Options{Store: fault.New(f.store, trace.Fault()), Master: fileKey(1), Role: RoleNode, Name: "a"})
+		a := f.start(Options{Store: fault.New(f.store, trace.Fault()), Master: fileKey(1), Role: presence.Node, Name: "a"})
 		f.elect(a.Ring)
 		awaitPolls()
 		trace.Take()

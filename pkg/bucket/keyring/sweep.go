@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -30,7 +31,7 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 
 // sweep deletes the stale holders with the given role, and returns the number of holders that remain. It deletes only
 // holders that are due for renewal, so a process that is still alive rewrites its holder at its next poll.
-func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err error) {
+func sweep(ctx context.Context, st objectstore.Store, role presence.Role) (left int, err error) {
 	var listed []objectstore.Info
 	var now time.Time
 	err = objectstore.ListAll(ctx, st, bucket.KeyHolderPrefix+string(role)+"/", "", func(o objectstore.Info) error {
@@ -40,7 +41,7 @@ func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err 
 	left = len(listed)
 	overdue := slices.DeleteFunc(listed, func(o objectstore.Info) bool { return now.Sub(o.Modified) <= holderRenewal })
 	var p processes
-	if err == nil && role == RoleNode && len(overdue) > 0 {
+	if err == nil && role == presence.Node && len(overdue) > 0 {
 		p, err = readProcesses(ctx, st)
 	}
 	if err != nil {
@@ -48,7 +49,7 @@ func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err 
 	}
 	for _, o := range overdue {
 		registered := slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return Holder{Role: role, Name: n.NodeID}.key() == o.Key })
-		if now.Sub(o.Modified) <= holderExpiry && (role != RoleNode || registered) {
+		if now.Sub(o.Modified) <= holderExpiry && (role != presence.Node || registered) {
 			continue
 		}
 		if err := st.Delete(ctx, o.Key, objectstore.IfMatch(o.Version)); err != nil && !lostRace(err) {

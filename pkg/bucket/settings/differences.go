@@ -3,17 +3,18 @@ package settings
 import (
 	"slices"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Difference is a setting in which a process departs from its cluster.
 type Difference struct {
-	Role    Role   `json:"role"`
-	Name    string `json:"name"`
-	Setting string `json:"setting"`
-	Value   string `json:"value"`   // the process's
-	Cluster string `json:"cluster"` // the cluster's
-	Cause   Cause  `json:"cause"`
+	Role    presence.Role `json:"role"`
+	Name    string        `json:"name"`
+	Setting string        `json:"setting"`
+	Value   string        `json:"value"`   // the process's
+	Cluster string        `json:"cluster"` // the cluster's
+	Cause   Cause         `json:"cause"`
 
 	AfterRestart string `json:"after_restart,omitempty"` // set if the cause is ByStart
 }

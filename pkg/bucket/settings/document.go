@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -59,34 +60,27 @@ func (r *Record) Put(path string, v Value) {
 
 // Value is a recorded setting.
 type Value struct {
-	Value string `json:"value"`
-	From  Role   `json:"from"` // Command, or the role whose cluster file gave the value
+	Value string        `json:"value"`
+	From  presence.Role `json:"from"` // Command, or the role whose cluster file gave the value
 	// Shared is set once the files of both nodes and separate electors have had the value. A rollback
 	// then removes it from both, in any order.
 	Shared bool `json:"shared,omitempty"`
 }
 
-// Role is a kind of process.
-type Role string
-
-const (
-	Node      Role = "node"
-	Elector   Role = "elector"
-	Compactor Role = "compactor"
-	Command   Role = "command" // netsyctl config set
-)
+// Command is the Value.From of a setting that netsyctl config set has recorded. No process has this role.
+const Command presence.Role = "command"
 
 // Process is what a process reports about itself.
 type Process struct {
-	Role    Role   `json:"role"`
-	Name    string `json:"name"`
-	Address string `json:"address,omitempty"` // a separate elector's port
-	Health  string `json:"health,omitempty"`  // the address on which its health port listens
-	Version string `json:"version,omitempty"` // empty for a node, whose registration has it, and up to 0.10.0
+	Role    presence.Role `json:"role"`
+	Name    string        `json:"name"`
+	Address string        `json:"address,omitempty"` // a separate elector's port
+	Health  string        `json:"health,omitempty"`  // the address on which its health port listens
+	Version string        `json:"version,omitempty"` // empty for a node, whose registration has it, and up to 0.10.0
 
-	BuiltIn   []Role `json:"built_in,omitempty"`   // a node's further roles
-	Scheduled bool   `json:"scheduled,omitempty"`  // a compactor that makes one pass and exits
-	WantsCopy bool   `json:"wants_copy,omitempty"` // its settings name a second bucket
+	BuiltIn   []presence.Role `json:"built_in,omitempty"`   // a node's further roles
+	Scheduled bool            `json:"scheduled,omitempty"`  // a compactor that makes one pass and exits
+	WantsCopy bool            `json:"wants_copy,omitempty"` // its settings name a second bucket
 
 	// File holds the settings that the process's cluster file sets. It is nil without a file.
 	File map[string]string `json:"file"`
@@ -115,7 +109,9 @@ func (p Process) Is(o Process) bool {
 }
 
 // Has reports whether the process runs a role.
-func (p Process) Has(role Role) bool { return p.Role == role || slices.Contains(p.BuiltIn, role) }
+func (p Process) Has(role presence.Role) bool {
+	return p.Role == role || slices.Contains(p.BuiltIn, role)
+}
 
 // Pass is a compactor's pass.
 type Pass struct {
@@ -138,7 +134,7 @@ const (
 )
 
 // Find returns the report of a process, or nil.
-func (d *Document) Find(role Role, name string) *Process {
+func (d *Document) Find(role presence.Role, name string) *Process {
 	i := slices.IndexFunc(d.Processes, func(p Process) bool { return p.Role == role && p.Name == name })
 	if i < 0 {
 		return nil

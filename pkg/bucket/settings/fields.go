@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -35,6 +36,6 @@ func Shortens(path, from, to string) bool {
 // Uses reports whether a setting matters to a process.
 func Uses(p Process, path string) bool {
 	users := config.TraitsOf(path).UsedBy
-	uses := func(role Role, as config.Roles) bool { return p.Has(role) && users&as != 0 }
-	return uses(Node, config.Nodes) || uses(Elector, config.Electors) || uses(Compactor, config.Compactors)
+	uses := func(role presence.Role, as config.Roles) bool { return p.Has(role) && users&as != 0 }
+	return uses(presence.Node, config.Nodes) || uses(presence.Elector, config.Electors) || uses(presence.Compactor, config.Compactors)
 }

@@ -4,12 +4,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Start returns the settings in the report of a process that starts in a cluster with record r, and
 // the conflicts because of which it can't take some recorded values.
-func Start(p *config.Process, role Role, r Record) (Process, []config.Conflict) {
+func Start(p *config.Process, role presence.Role, r Record) (Process, []config.Conflict) {
 	self := Process{Role: role, File: p.FileSettings, Unedited: p.UneditedFile, Own: map[string]string{}}
 	for _, path := range config.SharedFields() {
 		_, inFile := p.FileSettings[path]

@@ -3,6 +3,8 @@ package settings
 import (
 	"cmp"
 	"time"
+
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 )
 
 // JobState is the condition of the compactor's passes, or of the copy. Status and the alerts share it.
@@ -23,7 +25,7 @@ const firstRunBy = 30 * time.Minute
 func Await(doc *Document, now time.Time) (a Awaited) {
 	var nodeCompacts, nodeCopies, copyWanted bool
 	for _, p := range doc.Processes {
-		builtIn := p.Role == Node && p.Has(Compactor)
+		builtIn := p.Role == presence.Node && p.Has(presence.Compactor)
 		nodeCompacts = nodeCompacts || builtIn
 		nodeCopies = nodeCopies || (builtIn && p.WantsCopy)
 		copyWanted = copyWanted || p.WantsCopy

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -52,7 +53,7 @@ func (f *fleet) start(i int) {
 	for path := range choices {
 		_, inFile := p.File[path]
 		reverted := p.File != nil && old.File[path] == before.Values[path].Value
-		nodeWithFile := p.File != nil && p.Role == Node
+		nodeWithFile := p.File != nil && p.Role == presence.Node
 		risky := path == "durability.window" || path == "durability.accept_quorum_loss_after"
 		want := cmp.Or(p.File[path], f.commands[path], Default(path))
 		switch {
@@ -99,7 +100,7 @@ func TestRollbacks(t *testing.T) {
 		f := &fleet{T: t, files: []map[string]string{{}}, commands: map[string]string{}}
 		f.record.Complete = true
 		f.running = processes("", layouts.Draw(t, "layout"))
-		f.running[0].BuiltIn = []Role{Elector, Compactor}
+		f.running[0].BuiltIn = []presence.Role{presence.Elector, presence.Compactor}
 		f.machines = make([]config.Process, len(f.running))
 		var all []int
 		for i := range f.running {

@@ -2,6 +2,8 @@ package settings
 
 import (
 	"time"
+
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 )
 
 const (
@@ -25,7 +27,7 @@ func Gone(p Process, now time.Time) bool {
 	if p.Scheduled {
 		every = firstGap
 	}
-	return p.Role != Node && Overdue(now.Sub(p.Seen), every)
+	return p.Role != presence.Node && Overdue(now.Sub(p.Seen), every)
 }
 
 // Schedule returns the expected time between the runs of a process that a timer starts. declared is

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -23,7 +24,7 @@ const (
 func processes(path, list string) (all []Process) {
 	for i, word := range strings.Fields(list) {
 		role, value, _ := strings.Cut(word, "=")
-		p := Process{Role: Role(role), Name: fmt.Sprint(i)}
+		p := Process{Role: presence.Role(role), Name: fmt.Sprint(i)}
 		if value == silent {
 			p.File = map[string]string{}
 		} else if value != noFile {
@@ -39,7 +40,7 @@ func processes(path, list string) (all []Process) {
 func recordOf(path, text string, complete bool) Record {
 	r := Record{Complete: complete}
 	from, value, _ := strings.Cut(text, "=")
-	r.Put(path, Value{Value: value, From: Role(from)})
+	r.Put(path, Value{Value: value, From: presence.Role(from)})
 	return r
 }
 
@@ -107,9 +108,9 @@ func TestOnlyAgreementShortensTheRetention(t *testing.T) {
 		shortened++
 		objects := func(p Process) bool {
 			v, ok := p.File[window]
-			return ok && v != Of(next, window) || p.File == nil && (p.Role == Node || p.Role == old.From)
+			return ok && v != Of(next, window) || p.File == nil && (p.Role == presence.Node || p.Role == old.From)
 		}
-		isNode := func(p Process) bool { return p.Role == Node }
+		isNode := func(p Process) bool { return p.Role == presence.Node }
 		if old.From == Command || !r.Complete || slices.ContainsFunc(running, objects) || !slices.ContainsFunc(running, isNode) {
 			t.Fatalf("%v with %+v became %v, want no shorter retention", r, running, next)
 		}
@@ -161,7 +162,7 @@ func TestStart(t *testing.T) {
 		FileSettings: map[string]string{quota: "0", "elector.primary_prior_timeout": "2s"},
 		Overrides:    []string{"replication.quorum"},
 	}
-	self, conflicts := Start(p, Node, r)
+	self, conflicts := Start(p, presence.Node, r)
 	want := *p.Cluster
 	want.EtcdAPI, want.CompactionRetention = config.APIKubernetes, time.Hour
 	if got := Follow(p.Cluster, self, r); *got != want || len(conflicts) != 1 {

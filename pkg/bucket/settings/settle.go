@@ -3,6 +3,7 @@ package settings
 import (
 	"slices"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -22,13 +23,13 @@ func shared(running []Process, path string, old, v Value) bool {
 	if v.Value == "" || v.From == Command || Live(path) { // electors use no live setting
 		return false
 	}
-	had := func(role Role) bool {
+	had := func(role presence.Role) bool {
 		earlier := old.Value == v.Value && (old.Shared || old.From == role)
 		return earlier || slices.ContainsFunc(running, func(p Process) bool {
 			return p.Role == role && p.File[path] == v.Value
 		})
 	}
-	return had(Node) && had(Elector)
+	return had(presence.Node) && had(presence.Elector)
 }
 
 // settle returns the value to record for one setting, or zero for none.
@@ -45,7 +46,7 @@ func settle(r Record, running []Process, founding bool, path string) Value {
 			continue
 		}
 		unanimous = unanimous && (given.Value == "" || given.Value == v)
-		if given.Value == "" || Shortens(path, v, given.Value) || (v == given.Value && p.Role == Node) {
+		if given.Value == "" || Shortens(path, v, given.Value) || (v == given.Value && p.Role == presence.Node) {
 			given = Value{Value: v, From: p.Role}
 		}
 	}
@@ -66,10 +67,10 @@ func settle(r Record, running []Process, founding bool, path string) Value {
 	if next == "" {
 		next = Default(path)
 	}
-	if Shortens(path, now, next) && !(haveFiles(running, Node) && (!recorded || haveFiles(running, old.From))) {
+	if Shortens(path, now, next) && !(haveFiles(running, presence.Node) && (!recorded || haveFiles(running, old.From))) {
 		return old
 	}
-	for _, role := range []Role{Node, old.From} {
+	for _, role := range []presence.Role{presence.Node, old.From} {
 		differs := func(p Process) bool { return p.Role == role && p.File[path] != given.Value }
 		switch {
 		case !haveFiles(running, role) || slices.ContainsFunc(running, differs):
@@ -83,7 +84,7 @@ func settle(r Record, running []Process, founding bool, path string) Value {
 }
 
 // haveFiles reports whether some process has the role, and each of them has a cluster file.
-func haveFiles(running []Process, role Role) (all bool) {
+func haveFiles(running []Process, role presence.Role) (all bool) {
 	for _, p := range running {
 		if p.Role == role {
 			if all = p.File != nil; !all {

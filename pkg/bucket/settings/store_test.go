@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -24,7 +25,7 @@ func TestConcurrentReportsAreAllKept(t *testing.T) {
 			wg.Go(func() {
 				_, err := settings.Update(t.Context(), st, func(d *settings.Document) error {
 					time.Sleep(time.Millisecond)
-					d.Report(settings.Process{Role: settings.Node, Name: fmt.Sprint(i), File: map[string]string{}})
+					d.Report(settings.Process{Role: presence.Node, Name: fmt.Sprint(i), File: map[string]string{}})
 					return nil
 				})
 				if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/transport"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -31,14 +32,6 @@ const (
 	readers     = 16
 )
 
-// Role is the kind of a process.
-type Role string
-
-const (
-	Node    Role = "node"
-	Elector Role = "elector"
-)
-
 // State is how far a process has come.
 type State string
 
@@ -53,9 +46,9 @@ const (
 
 // Report is a process's account of itself.
 type Report struct {
-	Role   Role   `json:"role"`
-	Name   string `json:"name"`
-	Elects bool   `json:"elects"`
+	Role   presence.Role `json:"role"`
+	Name   string        `json:"name"`
+	Elects bool          `json:"elects"`
 
 	Version   string           `json:"version"`
 	Protocol  protocol.Version `json:"protocol"`

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 )
 
 // Roster is a set of reports.
@@ -20,7 +22,9 @@ func (rs Roster) For(fence uint64) Roster {
 }
 
 // Nodes counts the nodes.
-func (rs Roster) Nodes() int { return len(rs.where(func(r Report) bool { return r.Role == Node })) }
+func (rs Roster) Nodes() int {
+	return len(rs.where(func(r Report) bool { return r.Role == presence.Node }))
+}
 
 func (rs Roster) where(keep func(Report) bool) Roster {
 	return slices.DeleteFunc(slices.Clone(rs), func(r Report) bool { return !keep(r) })

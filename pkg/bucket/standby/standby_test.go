@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -18,14 +19,14 @@ import (
 func TestCheckCluster(t *testing.T) {
 	for want, spoil := range map[string]func(*Report){
 		"<nil>":              func(*Report) {},
-		"1 of 2 nodes":       func(r *Report) { r.Role = Elector },
+		"1 of 2 nodes":       func(r *Report) { r.Role = presence.Elector },
 		"no elector":         func(r *Report) { r.Elects = false },
 		"lacks the master":   func(r *Report) { r.HasKey = false },
 		"the cluster id":     func(r *Report) { r.ClusterID = "other" },
 		"has a CA":           func(r *Report) { r.Trust = registry.TrustBucket },
 		"different versions": func(r *Report) { r.Protocol++ },
 	} {
-		rs := Roster{{Role: Node, HasKey: true}, {Role: Node, HasKey: true, Elects: true}}
+		rs := Roster{{Role: presence.Node, HasKey: true}, {Role: presence.Node, HasKey: true, Elects: true}}
 		spoil(&rs[1])
 		if got := fmt.Sprint(rs.CheckCluster(2, true)); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -37,7 +38,7 @@ func TestOnlyRunningProcessesStayReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(time.Now)
 		start := func(name string) *Reporter {
-			report := Report{Role: Node, Name: name, Version: "v", State: Ready}
+			report := Report{Role: presence.Node, Name: name, Version: "v", State: Ready}
 			return StartReporter(t.Context(), store, report, hclog.NewNullLogger())
 		}
 		running, stopped, failed := start("a"), start("b"), start("c")

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -87,7 +88,7 @@ func encrypt(t *testing.T, b *buckettest.Fixture) (keyFile string) {
 	testutil.Must(t, err)
 	master, err := keyring.ParseMaster(keyFile)
 	testutil.Must(t, err)
-	ring, err := keyring.Join(t.Context(), keyring.Options{Store: b.Store, Master: master, Role: keyring.RoleNode, Name: "node-1"})
+	ring, err := keyring.Join(t.Context(), keyring.Options{Store: b.Store, Master: master, Role: presence.Node, Name: "node-1"})
 	testutil.Must(t, err)
 	b.Key, err = ring.WriteKey(t.Context())
 	testutil.Must(t, err)

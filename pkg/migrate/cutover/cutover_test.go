@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -131,7 +132,7 @@ func TestNoAbortBesideTracesOfACluster(t *testing.T) {
 }
 
 func (w *world) standBy(name string) *standby.Reporter {
-	report := standby.Report{Role: standby.Node, Name: name, Elects: true, State: standby.Ready}
+	report := standby.Report{Role: presence.Node, Name: name, Elects: true, State: standby.Ready}
 	r := standby.StartReporter(w.Context(), w.bucket, report, hclog.NewNullLogger())
 	w.Cleanup(func() { r.Close(nil) })
 	return r

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -38,7 +39,7 @@ func IsAwaited(ctx context.Context, store objectstore.Store, name string) bool {
 		return err
 	})
 	return slices.ContainsFunc(roster, func(r standby.Report) bool {
-		isOwn := r.Role == standby.Node && r.Name == name
+		isOwn := r.Role == presence.Node && r.Name == name
 		return isOwn || r.State != standby.Silent
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -93,7 +94,7 @@ func OthersStandBy(state *bucket.State) bool {
 // port but its health port, and has written to the bucket only below probe/.
 type process struct {
 	Config
-	role  standby.Role
+	role  presence.Role
 	cache cache
 
 	readable    objectstore.Store // the bucket with its keys; nil unless the last rehearsal has passed
@@ -141,7 +142,7 @@ func (p *process) mayStart(ctx context.Context, state *bucket.State) bool {
 		p.announce(c, err)
 		return false
 	}
-	return p.role == standby.Node || state.InUse() || !p.awaitsNodes(ctx, c)
+	return p.role == presence.Node || state.InUse() || !p.awaitsNodes(ctx, c)
 }
 
 // awaitsNodes reports whether a node has stood by, even if it was then stopped for an abort.
@@ -165,12 +166,12 @@ func (p *process) work(ctx context.Context, state *bucket.State) {
 	if p.cache.isOpen() && p.cache.source != c.FollowedLog() {
 		_ = p.cache.close() // the cache is stale, or of another history, which the rehearsal refuses
 	}
-	needsAdmission := p.role == standby.Node && !p.cache.isOpen()
+	needsAdmission := p.role == presence.Node && !p.cache.isOpen()
 	var err error
 	if p.readable == nil || p.fence != c.Fence || needsAdmission {
 		p.readable, err = p.rehearse(ctx, state)
 	}
-	if err == nil && p.role == standby.Node {
+	if err == nil && p.role == presence.Node {
 		err = p.load(ctx, c)
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -52,7 +53,7 @@ func startBesideEtcd(t *testing.T, doc registry.Cutover) {
 			return bufconn.Listen(1), nil
 		}
 		server, log := &willingServer{}, hclog.NewNullLogger()
-		reporter := standby.StartReporter(ctx, store, standby.Report{Role: standby.Node, Name: "n"}, log)
+		reporter := standby.StartReporter(ctx, store, standby.Report{Role: presence.Node, Name: "n"}, log)
 		defer reporter.Close(nil)
 		ended := make(chan error, 1)
 		go func() {

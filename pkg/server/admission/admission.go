@@ -8,13 +8,13 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 )
 
 // Process describes a server that is about to start.
 type Process struct {
-	Role      keyring.Role
+	Role      presence.Role
 	ClusterID string
 	HasKey    bool // the process has a master key
 	MayBegin  bool // the result of Initial.MayBegin
@@ -87,7 +87,7 @@ func checkProcess(ctx context.Context, s *bucket.State, p Process) (d Decision, 
 	if lacksCluster(ctx, s, p) { // after the disk's check: a node that finds etcd's files must advise an import, not init
 		return d, fmt.Errorf("%w in %s", ErrNoCluster, s.Store())
 	}
-	if p.Role == keyring.RoleCompactor {
+	if p.Role == presence.Compactor {
 		return d, nil
 	}
 	d.Founds = founds(ctx, s, p)
@@ -103,7 +103,7 @@ func checkProcess(ctx context.Context, s *bucket.State, p Process) (d Decision, 
 	if err := checkVersions(ctx, members, p); err != nil {
 		return d, err
 	}
-	if p.Role != keyring.RoleNode {
+	if p.Role != presence.Node {
 		return d, nil
 	}
 	if d.Previous, err = CheckID(ctx, s.Store(), p); err != nil {
@@ -137,9 +137,9 @@ func checkBucket(s *bucket.State, p Process) error {
 		return nil
 	case head.ClusterID != p.ClusterID:
 		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: p.ClusterID, Found: head.ClusterID}
-	case p.Role == keyring.RoleCompactor:
+	case p.Role == presence.Compactor:
 		return nil
-	case p.Role == keyring.RoleNode && clusterErr != nil: // the other roles report a damaged document while they run
+	case p.Role == presence.Node && clusterErr != nil: // the other roles report a damaged document while they run
 		return clusterErr
 	}
 	return registry.CheckTrust(head.Trust, p.Trust)

@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -73,7 +74,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 // request in its own bucket, and needs no permission for the keyring.
 func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked) (f facts, err error) {
 	f = facts{
-		node: p.Role == keyring.RoleNode, hasKey: p.HasKey,
+		node: p.Role == presence.Node, hasKey: p.HasKey,
 		diskEncrypted: keyring.EncryptsIn(p.DataDir), otherOwner: checkOwner(peeked, p) != nil, etcdFiles: hasEtcdFiles(p.DataDir),
 	}
 	if HasJoined(peeked) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -40,7 +40,7 @@ func TestNodeDoesNotWaitForAFencedMember(t *testing.T) {
 	member := httptest.NewServer(http.NotFoundHandler())
 	defer member.Close()
 	ctx, store := t.Context(), memstore.New(time.Now)
-	p := Process{Role: keyring.RoleNode, ClusterID: "c", Initial: Initial{Peers: []Peer{{"other", member.Listener.Addr().String()}}}}
+	p := Process{Role: presence.Node, ClusterID: "c", Initial: Initial{Peers: []Peer{{"other", member.Listener.Addr().String()}}}}
 	if err := checkInitial(ctx, bucket.Inspect(ctx, store), p); !errors.Is(err, ErrPeersElsewhere) {
 		t.Fatalf("without a cutover: got %v, want ErrPeersElsewhere", err)
 	}
@@ -58,6 +58,6 @@ func TestExistingElectorStaysWhenClusterDocumentIsLost(t *testing.T) {
 	ctx, store := t.Context(), memstore.New(time.Now)
 	_, err := store.Put(ctx, objectlog.ChunkKey(1), []byte("a chunk"), objectstore.Always())
 	testutil.Must(t, err)
-	p := Process{Role: keyring.RoleElector, ClusterID: "c", Initial: Initial{State: StateExisting}}
+	p := Process{Role: presence.Elector, ClusterID: "c", Initial: Initial{State: StateExisting}}
 	testutil.Must(t, checkInitial(ctx, bucket.Inspect(ctx, store), p))
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
-	"github.com/netsy-io/netsy/pkg/bucket/settings"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 )
 
 // Hazard is a hazard, and the process that reports it.
@@ -18,7 +18,7 @@ type Hazard struct {
 // addHazards merges the reports of the processes and of the copier with the observer's own listings.
 func (v *View) addHazards() {
 	for _, p := range v.Processes {
-		silent := func(n Node) bool { return p.Role == settings.Node && n.NodeID == p.Name && n.Error != "" }
+		silent := func(n Node) bool { return p.Role == presence.Node && n.NodeID == p.Name && n.Error != "" }
 		if !slices.ContainsFunc(v.Nodes, silent) { // a stopped node can't withdraw its report
 			v.AddHazards(p.String(), p.Hazards)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
@@ -22,7 +23,7 @@ func TestLagIgnoresTheLaterLog(t *testing.T) {
 func TestVersionsOfSeparateRoles(t *testing.T) {
 	v := &View{}
 	v.addRoles(&settings.Document{Processes: []settings.Process{
-		{Role: settings.Compactor, Name: "c", Version: "v1", Seen: time.Now()}, {Role: settings.Elector, Name: "e", Seen: time.Now()},
+		{Role: presence.Compactor, Name: "c", Version: "v1", Seen: time.Now()}, {Role: presence.Elector, Name: "e", Seen: time.Now()},
 	}}, nil)
 	testutil.Equal(t, "the versions", fmt.Sprint(v.Versions()), "[compactor c: v1 elector e: version unknown, 0.10.0 or older]")
 }

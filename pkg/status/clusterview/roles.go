@@ -14,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
@@ -69,9 +70,9 @@ func Reporting(doc *settings.Document, nodes []registry.Node, now time.Time) (al
 	for i, p := range doc.Processes {
 		registered := func(n registry.Node) bool { return n.NodeID == p.Name }
 		switch {
-		case p.Role == settings.Node && slices.ContainsFunc(nodes, registered):
+		case p.Role == presence.Node && slices.ContainsFunc(nodes, registered):
 			all, reports = append(all, p), reports+1
-		case p.Role != settings.Node && !settings.Gone(p, now):
+		case p.Role != presence.Node && !settings.Gone(p, now):
 			same := func(o settings.Process) bool { return o.String() == p.String() }
 			if first := slices.IndexFunc(doc.Processes, same); first < i { // the reports are ordered by name
 				p.Name = fmt.Sprintf("%s #%d", p.Name, i-first+1)
@@ -95,13 +96,13 @@ func (v *View) addRoles(doc *settings.Document, nodes []registry.Node) {
 	}
 	r := &Roles{Complete: complete, Electors: []Holder{}, Compactors: []Holder{}, LastPass: doc.LastPass, PassAwaited: doc.Awaited.Pass}
 	for _, p := range running {
-		h := Holder{Name: p.Name, BuiltIn: p.Role == settings.Node, Version: p.Version, address: p.Address}
-		if p.Has(settings.Compactor) && !p.Scheduled {
+		h := Holder{Name: p.Name, BuiltIn: p.Role == presence.Node, Version: p.Version, address: p.Address}
+		if p.Has(presence.Compactor) && !p.Scheduled {
 			r.Compactors = append(r.Compactors, h)
 		}
 		silent := func(n Node) bool { return h.BuiltIn && n.NodeID == p.Name && n.Error != "" }
 		h.Leads = v.Elector.is(h)
-		if p.Has(settings.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
+		if p.Has(presence.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
 			r.Electors = append(r.Electors, h)
 		}
 	}
@@ -153,7 +154,7 @@ func (v *View) dropElectors(names []string) {
 		return !h.BuiltIn && slices.Contains(names, h.Name)
 	})
 	v.Settings.Differences = slices.DeleteFunc(v.Settings.Differences, func(d settings.Difference) bool {
-		return d.Role == settings.Elector && slices.Contains(names, d.Name)
+		return d.Role == presence.Elector && slices.Contains(names, d.Name)
 	})
 }
 
@@ -162,8 +163,8 @@ func (v *View) dropElectors(names []string) {
 func (v *View) Versions() (all []string) {
 	for _, p := range v.Processes {
 		listed := func(h Holder) bool { return !h.BuiltIn && h.Name == p.Name }
-		isLiveElector := p.Role == settings.Elector && slices.ContainsFunc(v.Roles.Electors, listed)
-		if isLiveElector || p.Role == settings.Compactor {
+		isLiveElector := p.Role == presence.Elector && slices.ContainsFunc(v.Roles.Electors, listed)
+		if isLiveElector || p.Role == presence.Compactor {
 			all = append(all, text.Printable(p.String()+": "+cmp.Or(p.Version, "version unknown, 0.10.0 or older")))
 		}
 	}

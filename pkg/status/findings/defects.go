@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/bucket/settings"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -16,7 +16,7 @@ import (
 func defectFindings(s *Observation) (out []Finding) {
 	reporters := map[objectstore.Defect][]string{}
 	for _, p := range s.View.Processes {
-		silent := func(n clusterview.Node) bool { return p.Role == settings.Node && n.NodeID == p.Name && n.Error != "" }
+		silent := func(n clusterview.Node) bool { return p.Role == presence.Node && n.NodeID == p.Name && n.Error != "" }
 		if p.Defect != "" && !slices.ContainsFunc(s.View.Nodes, silent) { // a stopped node can't withdraw its report
 			reporters[p.Defect] = append(reporters[p.Defect], p.String())
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/text"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -36,7 +37,7 @@ func settingsFindings(s *Observation) (out []Finding) {
 		if restartOnly {
 			f.Next = "Restart it: it reads these settings only at its start."
 		}
-		if first.Role == settings.Node {
+		if first.Role == presence.Node {
 			f.Nodes = []string{first.Name}
 		}
 		out = append(out, f.withFix(advice.Netsyctl("config", "show"), ""))

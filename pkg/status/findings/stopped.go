@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
@@ -43,7 +44,7 @@ func (s *Observation) mayRun(n *clusterview.Node) bool {
 		return true
 	}
 	wouldHoldLock := slices.ContainsFunc(s.View.Processes, func(p settings.Process) bool {
-		return p.Role == settings.Node && p.Name == n.NodeID && p.Has(settings.Elector)
+		return p.Role == presence.Node && p.Name == n.NodeID && p.Has(presence.Elector)
 	})
 	return !wouldHoldLock && n.Cause != peer.NothingListens
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
@@ -16,23 +17,23 @@ import (
 )
 
 // shutDown returns three nodes that have stopped together, and so are still registered.
-func shutDown(cause peer.Cause, roles ...settings.Role) *Observation {
+func shutDown(cause peer.Cause, roles ...presence.Role) *Observation {
 	return all(fails(peer.WithCause(cause, errors.New("no answer")))).with(func(s *Observation) {
 		s.URL, s.View.Elector, s.View.Durability.Mode = "s3://b/p", nil, registry.ModeObjectStorage
 		s.View.EndedCleanly = true
 		for _, n := range s.View.Nodes {
-			s.View.Processes = append(s.View.Processes, settings.Process{Role: settings.Node, Name: n.NodeID, BuiltIn: roles})
+			s.View.Processes = append(s.View.Processes, settings.Process{Role: presence.Node, Name: n.NodeID, BuiltIn: roles})
 		}
 	})
 }
 
 func TestStoppedNeedsEvidence(t *testing.T) {
 	but := func(change func(*Observation)) *Observation {
-		return shutDown(peer.Timeout, settings.Elector).with(change)
+		return shutDown(peer.Timeout, presence.Elector).with(change)
 	}
 	leads := &clusterview.Leader{LeaderID: "e"}
 	for name, s := range map[string]*Observation{
-		"their machines are gone":       shutDown(peer.Timeout, settings.Elector),
+		"their machines are gone":       shutDown(peer.Timeout, presence.Elector),
 		"their ports are closed":        shutDown(peer.NothingListens),
 		"only a separate elector stays": but(func(s *Observation) { s.View.Nodes, s.View.Elector = nil, leads }),
 	} {
@@ -74,11 +75,11 @@ func TestStoppedWithoutItsLastChunk(t *testing.T) {
 		s.View.ObjectLog = &clusterview.LogEnd{Epoch: 1, Revision: 8}
 		s.End = s.Leadership
 	}
-	r := shutDown(peer.Timeout, settings.Elector).with(short).Report()
+	r := shutDown(peer.Timeout, presence.Elector).with(short).Report()
 	testutil.Equal(t, "the verdict", r.Verdict, Down)
 	testutil.Contains(t, "the command", r.Findings[0].Command, "cluster recover --accept-data-loss")
 
-	s := shutDown(peer.Timeout, settings.Elector).with(short)
+	s := shutDown(peer.Timeout, presence.Elector).with(short)
 	s.End = s.Leadership.Add(-time.Second)
 	testutil.Equal(t, "the findings if the log was read first", len(shortLogFindings(s)), 0)
 }

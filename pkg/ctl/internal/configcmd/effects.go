@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -52,7 +53,7 @@ func readFacts(c *command.Call, b *command.Bucket, doc *settings.Document) (*set
 		}
 	}
 	for _, p := range doc.Processes {
-		if p.Role == settings.Node && !up[p.Name] {
+		if p.Role == presence.Node && !up[p.Name] {
 			f.stopped = append(f.stopped, p.Name)
 		}
 		if !settings.Gone(p, time.Now()) {
@@ -67,7 +68,7 @@ func readFacts(c *command.Call, b *command.Bucket, doc *settings.Document) (*set
 // because a compactor could delete history before those nodes return.
 func (f *settingsFacts) dropStoppedFiles(doc *settings.Document, values map[string]settings.Value) {
 	for _, name := range f.stopped {
-		if p := doc.Find(settings.Node, name); p != nil {
+		if p := doc.Find(presence.Node, name); p != nil {
 			p.File = maps.Clone(p.File) // f.reports shares the map
 			maps.DeleteFunc(p.File, func(path, _ string) bool {
 				v, changed := values[path]

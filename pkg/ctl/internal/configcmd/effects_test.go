@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
@@ -20,7 +21,7 @@ func assigned(t testing.TB, line string) map[string]settings.Value {
 func TestEffectsOfSettings(t *testing.T) {
 	file := map[string]string{"compaction_interval": "1m", "snapshot.keep_daily": "30", "elector.primary_prior_timeout": "2s"}
 	f := settingsFacts{nodes: 5, inUse: 90 << 20, users: 2}
-	f.reports = []settings.Process{{Role: settings.Node, Name: "a", File: file, Own: file}}
+	f.reports = []settings.Process{{Role: presence.Node, Name: "a", File: file, Own: file}}
 	for line, want := range map[string]string{
 		"quota_mb=8":             "puts will be refused",
 		"quota_mb=100":           "soon be refused",
@@ -54,7 +55,7 @@ func TestEffectsOfSettings(t *testing.T) {
 
 func TestUnsetWhileANodeIsStopped(t *testing.T) {
 	file := map[string]string{"quota_mb": "4", "snapshot.keep_daily": "30"}
-	doc := &settings.Document{Processes: []settings.Process{{Role: settings.Node, Name: "a", File: file, Own: file}}}
+	doc := &settings.Document{Processes: []settings.Process{{Role: presence.Node, Name: "a", File: file, Own: file}}}
 	values := map[string]settings.Value{"quota_mb": {}, "snapshot.keep_daily": {}}
 	(&settingsFacts{stopped: []string{"a"}}).dropStoppedFiles(doc, values)
 	if got := withValues(doc, values).Values; len(got) != 1 || got["snapshot.keep_daily"].Value != "30" {

@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/cost"
@@ -164,9 +165,9 @@ func snapshotRules(v *clusterview.View) config.Snapshot {
 	if v.Settings != nil {
 		record.Values = v.Settings.Values
 	}
-	compactor := settings.Process{Role: settings.Compactor}
+	compactor := settings.Process{Role: presence.Compactor}
 	for _, p := range v.Processes {
-		if p.Has(settings.Compactor) {
+		if p.Has(presence.Compactor) {
 			compactor = p
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -92,13 +93,13 @@ func TestCostFindsProcesses(t *testing.T) {
 		v.Nodes[i].NodeID, v.Nodes[i].PeerURLs = fmt.Sprint(i), []string{fmt.Sprintf("https://n%d:2381", i)}
 	}
 	v.Processes = []settings.Process{
-		{Role: settings.Node, Name: "0", Health: ":9000"},
-		{Role: settings.Node, Name: "1", Health: "127.0.0.1:9001"}, // on two machines
-		{Role: settings.Node, Name: "2", Health: "127.0.0.1:9001"},
-		{Role: settings.Elector, Address: "e:1", Health: "[::]:9002"},
-		{Role: settings.Elector, Address: "f:1", Health: "127.0.0.1:9003"},
-		{Role: settings.Compactor, Name: "c", Health: "0.0.0.0:9004"},
-		{Role: settings.Compactor, Scheduled: true},
+		{Role: presence.Node, Name: "0", Health: ":9000"},
+		{Role: presence.Node, Name: "1", Health: "127.0.0.1:9001"}, // on two machines
+		{Role: presence.Node, Name: "2", Health: "127.0.0.1:9001"},
+		{Role: presence.Elector, Address: "e:1", Health: "[::]:9002"},
+		{Role: presence.Elector, Address: "f:1", Health: "127.0.0.1:9003"},
+		{Role: presence.Compactor, Name: "c", Health: "0.0.0.0:9004"},
+		{Role: presence.Compactor, Scheduled: true},
 	}
 	got := strings.Join(healthAddresses(v, "8080"), " ")
 	if want := "n0:9000 n1:9001 n2:9001 e:9002 127.0.0.1:9003 c:9004 n3:8080"; got != want {
