@@ -49,7 +49,7 @@ type Options struct {
 	Policy  Policy
 	keepAll bool // the Policy doesn't know the retention
 
-	followed *registry.Followed // from the last reading of cluster.json; may be nil
+	gaps []registry.Gap // the revisions that the history lacks, as the last pass learned them
 
 	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes,
 	// and snapshots are compressed on one core.
@@ -222,7 +222,7 @@ func (c *Compactor) begin(ctx context.Context, p *pass) error {
 		return err
 	}
 	p.compaction = cluster.CompactionRevision
-	c.o.followed = new(cluster.Cutover().Followed)
+	c.o.gaps = cluster.Gaps()
 	return c.locked(ctx, p)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -38,9 +39,7 @@ func (o *Options) limits(list []classified, now time.Time) limits {
 	}
 	policy := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}
 	kept := policy.Keep(usable, now)
-	if o.followed != nil {
-		kept.keepBounds(o.followed.Gaps)
-	}
+	kept.keepBounds(o.gaps)
 	return limits{second: secondIntact(list), now: now, retention: o.Retention, keep: o.Keep, policy: policy, kept: &kept}
 }
 
@@ -160,4 +159,15 @@ func freePins(pins []bucket.Pin, now time.Time) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// keepBounds keeps the snapshots on both sides of the gaps in the restore window. The first proves
+// the chunks before a gap, and the second is the base of those after it.
+func (k retained) keepBounds(gaps []registry.Gap) {
+	for _, g := range gaps {
+		if g.Before > k.ChunksAfter {
+			k.Snapshots[g.After] = true
+			k.Snapshots[g.Before] = true
+		}
+	}
 }

@@ -82,7 +82,7 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		BucketFailed:   proc.reach.HasFailed(),
 		Interval:       settings.Interval,
 		UpkeepInterval: cmp.Or(o.Interval, follow.DefaultUpkeepInterval),
-		Compact:        proc.newCompactor(settings.Dir).OnceFollowed,
+		Compact:        proc.newCompactor(settings.Dir).OnceUnlocked,
 		Hazards:        proc.hazards.Check,
 		Logger:         proc.log,
 		Metrics:        metrics,

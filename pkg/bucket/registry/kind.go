@@ -59,6 +59,9 @@ func (c *Cluster) Cutover() (found Cutover) {
 	return found
 }
 
+// Gaps returns the ranges of revisions that the history lacked when the cluster began.
+func (c *Cluster) Gaps() []Gap { return c.Cutover().Followed.Gaps }
+
 func (c Cutover) kind() Kind {
 	switch {
 	case c.State == CutoverDone:

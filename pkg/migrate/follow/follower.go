@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/expiry"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -51,8 +52,8 @@ type Options struct {
 
 	Interval       time.Duration
 	UpkeepInterval time.Duration
-	// Compact makes a pass of the compactor, given etcd's compaction revision.
-	Compact func(context.Context, record.Revision) error
+	// Compact makes a pass of the compactor.
+	Compact func(context.Context, compactor.History) error
 	Hazards func(context.Context) []expiry.Hazard
 
 	Logger  hclog.Logger

@@ -9,9 +9,11 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/etcdfollower"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/history/replay"
 	"github.com/netsy-io/netsy/pkg/migrate/remote"
@@ -179,10 +181,15 @@ func (m *maintenance) compareKeys(ctx context.Context, file *etcdsnap.File, at r
 	return nil
 }
 
+// compact makes a pass of the compactor, unless following has ended. The pass needs no lock, because followers take turns.
 func (m *maintenance) compact(ctx context.Context) error {
 	compacted, err := remote.Compacted(ctx, m.o.Etcd.Conn)
 	if err != nil {
 		return err
 	}
-	return m.o.Compact(ctx, compacted)
+	doc, err := registry.ReadCutover(ctx, m.o.Store)
+	if err != nil || !doc.Follows() || doc.Followed.Stopped != "" {
+		return err
+	}
+	return m.o.Compact(ctx, compactor.History{Compaction: compacted, Gaps: doc.Followed.Gaps, ClockKey: bucket.FollowerReportKey})
 }

@@ -191,9 +191,9 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, BucketFailed: bucketFailed,
 		Interval:       DefaultInterval,
 		UpkeepInterval: passInterval,
-		Compact: func(ctx context.Context, compacted record.Revision) error {
+		Compact: func(ctx context.Context, h compactor.History) error {
 			p.passes.Add(1)
-			return c.OnceFollowed(ctx, compacted)
+			return c.OnceUnlocked(ctx, h)
 		},
 		Hazards: func(context.Context) []expiry.Hazard { return nil },
 		Logger:  hclog.New(&hclog.LoggerOptions{Name: p.name, Output: p.w, DisableTime: true}),

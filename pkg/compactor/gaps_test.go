@@ -18,7 +18,7 @@ func TestGapKeepsItsSnapshotsWithinTheWindow(t *testing.T) {
 		l := snapshot.Listed{Revision: record.Revision(10 + 10*hour), Modified: midnight.Add(time.Duration(hour) * time.Hour)}
 		list = append(list, classified{Listed: l, state: intact})
 	}
-	o := Options{Retention: time.Hour, Keep: 2, RestoreWindow: day, followed: &registry.Followed{Gaps: []registry.Gap{{After: 30, Before: 40}}}}
+	o := Options{Retention: time.Hour, Keep: 2, RestoreWindow: day, gaps: []registry.Gap{{After: 30, Before: 40}}}
 	for age, want := range map[time.Duration][]record.Revision{day: {20, 50, 60}, 2 * day: {10, 20, 30, 40, 50, 60}} {
 		l := o.limits(list, midnight.Add(age))
 		deletes := func(s Step, r record.Revision) bool { return s.Key == objectlog.SnapshotKey(r) }
