@@ -3,7 +3,6 @@ package node
 import (
 	"io"
 
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,8 +20,8 @@ func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
 	}
 	defer c.Close()
 	var keys []byte // lets the rebuilt bucket be encrypted too
-	if ring, err := keyring.Of(ctx, p.n.o.Store); err == nil {
-		keys = ring.Document().Bytes()
+	if ring := p.n.o.Keyring; ring != nil {
+		keys = ring.Bytes()
 	}
 	for done := false; !done; keys = nil {
 		msg := &pb.CopyRecordsResponse{PurgedRevision: int64(c.Base()), Keyring: keys}

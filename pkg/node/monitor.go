@@ -48,6 +48,8 @@ type bucketMonitor struct {
 	state             *state
 	log               hclog.Logger
 	scrubMetrics      *scrub.Metrics
+	checkSeed         SeedCheck
+	keyring           Keyring
 
 	// Set once the data directory is open.
 	mvcc   *mvcc.Store
@@ -81,10 +83,11 @@ func hasHistory(m *memory, es mvcc.ElectionState) bool {
 	return m.HasJoined(es.Promised > 0, es.Tail.Revision > 0)
 }
 
-// holdsOnlyCache reports whether the node has nothing but what it loaded while it stood by for a cutover.
+// holdsOnlyCache reports whether the disk was seeded from the bucket before the node started, and the node has not met
+// a cluster since. No cluster needs such a disk, whatever records it has.
 func (b *bucketMonitor) holdsOnlyCache() bool {
 	m, _ := b.view()
-	return !m.Cache(b.mvcc.ElectionState().Promised > 0).Followed.IsZero()
+	return !m.HasJoined(b.mvcc.ElectionState().Promised > 0, true)
 }
 
 // load reads the remembered state of the bucket from the disk.

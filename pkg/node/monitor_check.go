@@ -33,9 +33,6 @@ const (
 	checkCutOffEvery = 2 * time.Second
 )
 
-// errHandOverGone stops a node whose cache a follower may contradict, so that its next start checks the cache again.
-var errHandOverGone = fmt.Errorf("node: %s no longer shows the cutover's hand-over; %w", registry.ClusterKey, ErrReload)
-
 // watch checks the bucket whenever that is due, until ctx ends.
 func (b *bucketMonitor) watch(ctx context.Context) {
 	checked, logChecked := time.Now(), time.Now()
@@ -97,14 +94,17 @@ func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Clus
 	end := b.logEnd()
 	c, err := b.readCluster(ctx)
 	b.noteMove(&c, err)
-	var mismatch *registry.MismatchError
-	doc, unread := registry.DocumentOf(c, err)
+	var objection error
+	if doc, unread := registry.DocumentOf(c, err); unread == nil {
+		objection = b.checkSeed(m.Lineage, b.holdsOnlyCache(), doc)
+	}
+	mismatch, _ := errors.AsType[*registry.MismatchError](objection)
 	switch {
-	case unread == nil && b.holdsOnlyCache() && !m.Followed.IsHandedOver(doc.Cutover):
-		b.fail(errHandOverGone)
-		return nil, errHandOverGone
-	case err == nil && m.ID == "" && !m.Followed.IsZero() && m.Followed != doc.Cutover.FollowedLog():
-		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json doesn't continue the followed etcd")
+	case mismatch != nil:
+	case objection != nil:
+		err := fmt.Errorf("node: %w; %w", objection, ErrReload)
+		b.fail(err)
+		return nil, err
 	case errors.Is(err, registry.ErrNotFound) && known:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -72,12 +71,10 @@ func (b *bucketMonitor) checkDocuments(ctx context.Context) error {
 	if _, err := b.registry.WithWitness(b).Cluster(read); err != nil {
 		return err
 	}
-	if _, err := keyring.Of(read, b.bucket); err == nil {
-		if _, err := keyring.Read(read, b.bucket); err != nil {
-			return err
-		}
+	if b.keyring == nil {
+		return nil
 	}
-	return nil
+	return b.keyring.CheckStored(read)
 }
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.

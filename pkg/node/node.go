@@ -100,7 +100,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
 	n.monitor = bucketMonitor{
 		clusterID: o.ClusterID, nodeID: o.NodeID, bucket: o.Store, registry: n.registry, objectLog: n.objectLog,
-		state: n.state, log: n.log, scrubMetrics: n.meters.scrub,
+		state: n.state, log: n.log, scrubMetrics: n.meters.scrub, checkSeed: o.CheckSeed, keyring: o.Keyring,
 		recentContact: n.recentContact, fail: n.fail, unregistered: n.unregistered,
 		unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1),
 	}

@@ -32,6 +32,8 @@ type Options struct {
 	// NewIncarnation says that DataDir was opened without a registration, so that no earlier start can be confirmed.
 	NewIncarnation bool
 	ValueCache     int64 // see mvcc.Options
+	// CheckSeed is called after each read of cluster.json that checks the node's history.
+	CheckSeed SeedCheck
 
 	Store objectstore.Store
 	// StoreProven says that Store has passed objectstore.Probe, which New then skips.
@@ -41,11 +43,15 @@ type Options struct {
 	Reach *instrumented.Availability
 	// Handoff, if set, comes from a compactor in the same process.
 	Handoff *snapshot.Handoff
+	// Keyring is nil unless the bucket can be read only with a document of keys.
+	Keyring Keyring
 
 	// Settings returns the cluster's current settings.
 	Settings func() primary.Settings
 	// Membership, if set, lets clients add, promote and remove members.
 	Membership *Membership
+	// WhilePrimary, if set, runs during each of the node's terms. See primary.Config.Duty.
+	WhilePrimary func(context.Context, *primary.Term)
 
 	Network Network
 	API     API
@@ -56,6 +62,21 @@ type Options struct {
 	Metrics *prometheus.Registry // served at /metrics of HealthHandler
 	// ClusterFlags identify the cluster in the netsyctl commands that /readyz suggests.
 	ClusterFlags []string
+}
+
+// A SeedCheck judges records that the caller has put on the disk before the node started, given the disk's lineage and
+// cluster.json. isCache is true while the node has neither met a cluster nor promised an epoch.
+//
+// It returns nil for a disk without such records. After a *registry.MismatchError the node keeps running, but serves
+// nothing. Any other error stops the node with ErrReload.
+type SeedCheck func(disk registry.Lineage, isCache bool, doc registry.Document) error
+
+// Keyring is the document without which nobody can read the bucket's data files. A node doesn't look into it.
+type Keyring interface {
+	// Bytes returns the document. The node sends it along with its records to whoever rebuilds a lost bucket.
+	Bytes() []byte
+	// CheckStored returns nil if a successor could read the document from the bucket. Until then the node's disk is needed.
+	CheckStored(context.Context) error
 }
 
 // Network describes how clients and other processes reach a node, and how it reaches them.
@@ -166,8 +187,8 @@ func (o *Options) complete() error {
 		o.Reach = &instrumented.Availability{}
 	}
 	switch {
-	case o.ClusterID == "" || o.NodeID == "" || o.DataDir == "" || o.Store == nil || o.Network.Peers == nil || o.Settings == nil:
-		return errors.New("node: ClusterID, NodeID, DataDir, Store, Settings and Network.Peers are required")
+	case o.ClusterID == "" || o.NodeID == "" || o.DataDir == "" || o.Store == nil || o.Network.Peers == nil || o.Settings == nil || o.CheckSeed == nil:
+		return errors.New("node: ClusterID, NodeID, DataDir, CheckSeed, Store, Settings and Network.Peers are required")
 	case o.Settings().CompactionInterval < 0 || o.Settings().CompactionRetention < 0 || o.API.ProgressInterval < 0:
 		return errors.New("node: intervals can't be negative")
 	}

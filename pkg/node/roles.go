@@ -140,7 +140,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), OfferFeed: n.startingFeed.Store, Loaded: n.preloaded, LeasePartKeys: n.o.Testing.LeasePartKeys,
 		Settings: n.o.Settings(), Live: n.o.Settings,
-		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.health.LosesVote,
+		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.health.LosesVote, Duty: n.o.WhilePrimary,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
 		LoadMetrics: n.meters.loading, NeedsSignedTokens: n.needsSignedTokens, RenewableLeases: n.o.API.Profile == etcdapi.ProfileEtcd,
 	}

@@ -13,6 +13,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/node/primary"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/server/rekey"
 )
 
 // localKeyringPoll is how often the keyring is read from a directory, where requests cost nothing.
@@ -112,4 +116,28 @@ func (proc *process) followKeys(ctx context.Context) error {
 		return &Misconfigured{err}
 	}
 	return nil
+}
+
+// addKeyHooks gives a node what it needs if its store has keys attached.
+func addKeyHooks(ctx context.Context, o *node.Options) {
+	store, log := o.Store, o.Logger.With("node_id", o.NodeID).Named("primary")
+	if encryption.Of(store) != nil {
+		o.WhilePrimary = func(ctx context.Context, term *primary.Term) { rekey.Run(ctx, term, store, log) }
+	}
+	if ring, err := keyring.Of(ctx, store); err == nil {
+		o.Keyring = nodeKeyring{ring, store}
+	}
+}
+
+// nodeKeyring implements node.Keyring.
+type nodeKeyring struct {
+	ring  *keyring.Ring
+	store objectstore.Store
+}
+
+func (k nodeKeyring) Bytes() []byte { return k.ring.Document().Bytes() }
+
+func (k nodeKeyring) CheckStored(ctx context.Context) error {
+	_, err := keyring.Read(ctx, k.store)
+	return err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/migrate/standing"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -293,6 +294,7 @@ func (proc *process) newNode(ctx context.Context, members node.MembersFunc) (*no
 		DataDir:        proc.DataDir,
 		NewIncarnation: proc.stoodBy.OpenedDir,
 		ValueCache:     proc.ValueCache(),
+		CheckSeed:      standing.CheckLoaded,
 		Store:          proc.store,
 		StoreProven:    proc.storeProven(),
 		Reach:          proc.reach,
@@ -319,6 +321,7 @@ func (proc *process) newNode(ctx context.Context, members node.MembersFunc) (*no
 			Abandon:  proc.addressChanged,
 		},
 	}
+	addKeyHooks(ctx, &o)
 	if proc.usesTCP() {
 		o.Network.Members = members
 		if err := proc.addPorts(&o); err != nil {

@@ -29,7 +29,7 @@ type compaction struct {
 // compactionTerm is what a compaction needs from its term.
 type compactionTerm interface {
 	proposer
-	awaitLogged(context.Context, record.Revision) error
+	AwaitLogged(context.Context, record.Revision) error
 }
 
 func newCompaction(life context.Context, cfg *Config, term compactionTerm, feed *replication.Feed) *compaction {
@@ -70,7 +70,7 @@ func (c *compaction) compact(ctx context.Context, rev record.Revision, force boo
 func (c *compaction) tryCompact(ctx context.Context, rev record.Revision, force bool) (_ []replication.CompactionAnswer, done bool, _ error) {
 	st := c.cfg.Store
 	if rev <= st.Snapshot().Revision() {
-		if err := c.term.awaitLogged(ctx, rev); err != nil {
+		if err := c.term.AwaitLogged(ctx, rev); err != nil {
 			return nil, false, err
 		}
 	}
@@ -105,10 +105,10 @@ func (c *compaction) tryCompact(ctx context.Context, rev record.Revision, force 
 	return answers, true, nil
 }
 
-// awaitLogged waits until the object log has reached rev, which must be committed. A cluster that has lost its quorum
+// AwaitLogged waits until the object log has reached rev, which must be committed. A cluster that has lost its quorum
 // continues from the object log, and a node that returns must then discard its records beyond the log. The node could
 // not discard them if it had already compacted some of them.
-func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
+func (t *Term) AwaitLogged(ctx context.Context, rev record.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, t.cfg.SlotTimeout)
 	defer cancel()
 	over, err := t.request(ctx, request{kind: logUpTo, rev: rev})

@@ -11,10 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -115,6 +113,8 @@ type Config struct {
 	// LogOnly, if set, reports whether every write must be committed through the object log. That is required before
 	// the cluster moves to another bucket.
 	LogOnly func() bool
+	// Duty, if set, runs in a goroutine of the active term. It must return when its context ends: the term waits for it.
+	Duty func(context.Context, *Term)
 
 	Logger      hclog.Logger
 	Metrics     *Metrics
@@ -330,8 +330,8 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(func(ctx context.Context) { t.leases.runLeases(ctx, start) })
 	t.goFunc(t.compaction.autoCompact)
 	t.goFunc(t.users.dropSigningSecret)
-	if encryption.Of(t.cfg.Log.Store()) != nil {
-		t.goFunc(t.serveRekeying)
+	if t.cfg.Duty != nil {
+		t.goFunc(func(ctx context.Context) { t.cfg.Duty(ctx, t) })
 	}
 	go func() {
 		<-t.ctx.Done()

@@ -49,7 +49,7 @@ type Config struct {
 
 	// Mismatch returns how the bucket contradicts the node's history, or nil.
 	Mismatch func() error
-	// HoldsOnlyCache reports whether the node has nothing but what it loaded before a cutover.
+	// HoldsOnlyCache reports whether the node has only records from the bucket, and has never belonged to a cluster.
 	HoldsOnlyCache func() bool
 	// Cluster reads cluster.json. It fails while there is a mismatch.
 	Cluster func(context.Context) (registry.Cluster, error)

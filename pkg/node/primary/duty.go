@@ -1,0 +1,37 @@
+package primary
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// These methods let a Config.Duty see how far the term has come, and move an idle cluster on.
+
+// Revision returns the last committed revision.
+func (t *Term) Revision() record.Revision { return t.cfg.Store.Snapshot().Revision() }
+
+// LoggedKey returns the key id in the header of the object log's last chunk.
+func (t *Term) LoggedKey() datafile.KeyID { return *t.loggedKey.Load() }
+
+// WriteEmpty commits two revisions that clients don't see: the first creates a key, and the second deletes that key. It
+// returns the second revision.
+func (t *Term) WriteEmpty(ctx context.Context) (record.Revision, error) {
+	write := func(change func(*mvcc.Working, mvcc.Stamp) *mvcc.Change) (record.Revision, error) {
+		rev, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+			ch := change(w, s)
+			return w.Revision(), ch, nil
+		})
+		if err != nil {
+			return 0, err
+		}
+		return rev.(record.Revision), nil
+	}
+	begun, err := write((*mvcc.Working).BeginEmpty)
+	if err != nil {
+		return 0, err
+	}
+	return write(func(w *mvcc.Working, s mvcc.Stamp) *mvcc.Change { return w.EndEmpty(begun, s) })
+}
