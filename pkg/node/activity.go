@@ -42,7 +42,7 @@ func (n *Node) addActivity(s *pb.NodeState) {
 	s.Clients.WithoutUser = a.clients.Userless(n.mvcc.Snapshot().Auth().LacksUser)
 	wait := n.hub.LongWait()
 	s.Clients.WaitingWatches, s.Clients.WatchWaitNanos = int64(wait.Watches), int64(wait.Longest)
-	for _, l := range n.listeners {
+	for _, l := range n.sockets.listeners {
 		if l.TLS != nil { // all listeners share the same certificate files
 			s.Clients.CertificateExpiresUnix, s.Clients.CaExpiresUnix = l.TLS.NotAfter()
 		}

@@ -52,7 +52,7 @@ func (d *shutdown) yieldToElection() {
 }
 
 // CheckFloor implements health.Node. Without it, a node that lacks the lost chunks would be elected again and again.
-func (w watchedNode) CheckFloor(ctx context.Context) error {
+func (w healthSource) CheckFloor(ctx context.Context) error {
 	if w.n.belowFloor.Load() == nil {
 		return nil
 	}

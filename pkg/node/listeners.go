@@ -54,10 +54,10 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 		lockpb.RegisterReflection(s)
 		return clientServer{Listener: l, grpc: s}
 	}
-	port := server(Listener{Listener: n.o.Network.Client, Server: n.o.Network.ClientServer, ServeHTTP: n.o.Network.ClientHTTP})
+	port := server(Listener{Listener: n.sockets.client, Server: n.o.Network.ClientServer, ServeHTTP: n.o.Network.ClientHTTP})
 	port.handler = n.o.Network.Listeners.HTTP.Guard(n.api.HTTP(port.grpc))
 	all := []clientServer{port}
-	for _, l := range n.listeners {
+	for _, l := range n.sockets.listeners {
 		s := server(l)
 		s.handler = n.api.ListenerHTTP(s.grpc, etcdapi.MetricsHandler(n.o.Metrics), n.o.Network.Listeners.HTTP)
 		all = append(all, s)
@@ -101,12 +101,12 @@ func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.S
 
 // clientURLs returns m's URLs for the kind of socket that the caller is using. Clients replace their endpoints with
 // these, so this node's own URLs are always included, even if the elector's version predates client listeners.
-func (n *Node) clientURLs(ctx context.Context, m *pb.Member) []string {
+func (o *Options) clientURLs(ctx context.Context, m *pb.Member) []string {
 	switch {
 	case !identity.IsGuest(ctx):
 		return m.ClientUrls
-	case m.NodeId == n.o.NodeID:
-		return n.o.Network.Listeners.Advertise
+	case m.NodeId == o.NodeID:
+		return o.Network.Listeners.Advertise
 	}
 	return m.ListenerUrls
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
@@ -22,8 +21,10 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node/internal/health"
+	"github.com/netsy-io/netsy/pkg/node/internal/membership"
 	"github.com/netsy-io/netsy/pkg/node/internal/peerapi"
 	"github.com/netsy-io/netsy/pkg/node/internal/replication"
+	"github.com/netsy-io/netsy/pkg/node/internal/witness"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/node/resync"
 	"github.com/netsy-io/netsy/pkg/node/traffic"
@@ -31,50 +32,76 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
+var (
+	// ErrRemoved is wrapped by the error of New for a node that was removed from its cluster. Run returns it when the node
+	// has stopped because of its removal.
+	ErrRemoved = registry.ErrMemberRemoved
+	// ErrReload means that a node has given up its database. Its next start loads a new one from the bucket.
+	ErrReload = resync.ErrReload
+)
+
 // Node is one data node. Create it with New, and call Run once.
+//
+// A node has one role at a time: Primary, replica, or none. It never chooses the role. Electors push the cluster's state
+// to its peer port, and runRoles, a single goroutine, serves a term or follows the Primary as that state says. Only
+// that goroutine's role appends to the database, once the loader has done its work at the start.
+//
+// Requests don't pass through runRoles. A client's call reaches the etcd API, which asks backend where the Primary is. A
+// peer's call reaches peerNode. Both look the role up in state, the one place that all goroutines share and wait on.
+//
+// The other parts run beside the roles, and each answers one question:
+//
+//   - witness: does the bucket still hold this node's history?
+//   - healer: does the database equal the other nodes', and may the disk be deleted?
+//   - repairer: could a successor load the bucket?
+//   - registrar: is this process the one that is registered under the node's id?
+//   - health: should the node get clients, votes and terms?
+//
+// A part that finds a fatal error calls fail. Run then stops the node, as it does when its context ends: shutdown
+// passes the term and the vote on, and finds out whether the cluster still needs the disk. DESIGN.md has the details.
 type Node struct {
 	o       Options
 	log     hclog.Logger
 	started time.Time
+	meters  meters
+	state   *state
 
-	mvcc         *mvcc.Store
-	objectLog    *objectlog.Log
-	snapshots    *snapshot.Store
-	registry     *registry.Registry
-	hub          *watch.Hub
-	applier      *replication.Applier
-	state        *state
-	monitor      bucketMonitor
-	healer       *resync.Healer
-	health       *health.Monitor
-	shutdown     shutdown
-	witnessed    *registry.Registry // the Primary's registry, which rejects a cluster.json that contradicts the history
-	api          *etcdapi.Server
-	peers        pb.PeerServer
-	usage        *traffic.Server
-	activity     activity
-	listeners    []Listener
-	others       *registry.NodeList               // used only by stayRegistered
-	leaving      chan struct{}                    // signals that an elector knows this node is stopping; capacity 1
-	loading      atomic.Bool                      // the local copy is catching up
-	preloaded    chan struct{}                    // closed once loadAhead has finished, and runRoles owns the local copy
-	forwards     streamCounter                    // open forward streams from replicas
+	// The data, on the disk and in the bucket.
+	mvcc      *mvcc.Store
+	hub       *watch.Hub
+	applier   *replication.Applier
+	objectLog *objectlog.Log
+	snapshots *snapshot.Store
+	registry  *registry.Registry
+	witnessed *registry.Registry // like registry, but rejects a cluster.json that contradicts the history
+
+	// The parts.
+	loader    loader
+	witness   *witness.Witness
+	healer    *resync.Healer
+	repairer  *repairer
+	registrar *membership.Registrar
+	members   *membership.Members // nil if etcd's member calls are not served
+	health    *health.Monitor
+	shutdown  shutdown
+
+	// What the node serves.
+	sockets  sockets
+	api      *etcdapi.Server
+	peers    pb.PeerServer
+	usage    *traffic.Server
+	activity activity
+	forwards streamCounter // open forward streams from replicas
+
 	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil
 	startingFeed atomic.Pointer[replication.Feed] // see primary.Config.OfferFeed
 	termsSeen    atomic.Int64                     // number of terms observed, on any node
-
-	unregistered chan struct{} // signals that the registration may be gone; capacity 1
-	diskFull     chan struct{} // wakes the healer; capacity 1
-	adoptions    chan adoption // received by runRoles while the node has no role
-
-	loadsAhead bool // see mayLoadAhead
-
 	// belowFloor is set while no term can start on this node, because the newest chunks are lost. See CheckFloor.
 	belowFloor atomic.Pointer[registry.MismatchError]
 
-	members *members // nil if etcd's member calls are not served
-
-	meters meters
+	leaving   chan struct{} // signals that an elector knows this node is stopping; capacity 1
+	diskFull  chan struct{} // wakes the healer; capacity 1
+	adoptions chan adoption // received by runRoles while the node has no role
 
 	failed   sync.Once
 	failure  error
@@ -83,44 +110,44 @@ type Node struct {
 
 // New opens a node. It verifies the object store's guarantees, opens the data directory, and registers the node.
 // Nothing is served until Run.
-func New(ctx context.Context, o Options) (*Node, error) {
+func New(ctx context.Context, o Options) (_ *Node, err error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), preloaded: make(chan struct{})}
-	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
-	n.unregistered = make(chan struct{}, 1)
-	n.health = newHealth(n)
-	n.diskFull, n.adoptions = make(chan struct{}, 1), make(chan adoption)
-	n.witnessed = n.registry.WithWitness(&n.monitor)
-	n.others = n.registry.NewNodeList()
-	n.members = newMembers(n)
-	n.meters = newMeters(o.Metrics)
-	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.monitor.appended})
-	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
-	n.monitor = bucketMonitor{
-		clusterID: o.ClusterID, nodeID: o.NodeID, bucket: o.Store, registry: n.registry, objectLog: n.objectLog,
-		state: n.state, log: n.log, scrubMetrics: n.meters.scrub, checkSeed: o.CheckSeed, keyring: o.Keyring,
-		recentContact: n.recentContact, fail: n.fail, unregistered: n.unregistered,
-		unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1),
+	n := &Node{
+		o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), meters: newMeters(o.Metrics), state: newState(),
+		leaving: make(chan struct{}, 1), diskFull: make(chan struct{}, 1), adoptions: make(chan adoption), failedCh: make(chan struct{}),
 	}
+	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
+	n.objectLog = objectlog.New(o.Store, objectlog.Options{
+		Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog,
+		Won: func(c objectlog.ChunkInfo) { n.witness.Appended(c) },
+	})
+	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
+	n.health = newHealth(n)
+	n.registrar = newRegistrar(n)
+	n.members = n.registrar.Members()
 	if !o.StoreProven {
 		if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 			return nil, err
 		}
 	}
-	if err := n.listen(); err != nil {
+	if n.sockets, err = openSockets(&o.Network); err != nil {
 		return nil, err
 	}
 	if err := n.open(ctx); err != nil {
-		return nil, errors.Join(err, n.closeListeners())
+		return nil, errors.Join(err, n.sockets.close())
+	}
+	var memberCalls etcdapi.Membership
+	if n.members != nil {
+		memberCalls = n.members
 	}
 	meter := &traffic.Meter{}
 	n.usage = traffic.NewServer(meter, usageSource{n})
 	n.api = etcdapi.New(etcdapi.Options{
 		Metrics: n.o.Metrics, Meter: meter, Clients: &n.activity.clients,
-		Backend: backend{n}, Profile: o.API.Profile, LikeEtcd: o.API.LikeEtcd, ClusterID: n.monitor.number.Load, Logger: n.log.Named("etcdapi"),
-		Limits: o.API.Limits, AnswerBudget: o.API.AnswerBudget, Logins: o.API.Logins, Membership: n.memberChanges(),
+		Backend: backend{n}, Profile: o.API.Profile, LikeEtcd: o.API.LikeEtcd, ClusterID: n.witness.ClusterNumber, Logger: n.log.Named("etcdapi"),
+		Limits: o.API.Limits, AnswerBudget: o.API.AnswerBudget, Logins: o.API.Logins, Membership: memberCalls,
 		Slow: etcdapi.SlowRequests{Threshold: o.API.SlowRequest, Delays: n.o.delays},
 	})
 	peers := peerapi.New(peerNode{n}, n.o.Settings().HeartbeatInterval)
@@ -132,85 +159,24 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// listen opens the ports that the caller has not opened already.
-func (n *Node) listen() (err error) {
-	if n.o.Network.Listen != nil {
-		if n.o.Network.Client, n.o.Network.Peer, err = n.o.Network.Listen(); err != nil {
-			return err
-		}
-	}
-	if open := n.o.Network.Listeners.Open; open != nil {
-		if n.listeners, err = open(); err != nil {
-			return errors.Join(err, n.closeListeners())
-		}
-	}
-	return nil
-}
-
-func (n *Node) closeListeners() (err error) {
-	for _, l := range n.listeners {
-		err = errors.Join(err, l.Close())
-	}
-	if n.o.Network.Listen == nil {
-		return err
-	}
-	if n.o.Network.Client != nil {
-		err = errors.Join(err, n.o.Network.Client.Close())
-	}
-	return errors.Join(err, n.o.Network.Peer.Close())
-}
-
-// open opens the data directory, registers the node, and reads cluster.json.
+// open opens the data directory, registers the node, builds the parts that need the database, and reads cluster.json.
 func (n *Node) open(ctx context.Context) (err error) {
 	if n.mvcc, err = n.openStore(ctx); err != nil {
 		return err
 	}
 	n.mvcc.Preload()
+	n.witness = newWitness(n)
+	n.witnessed = n.registry.WithWitness(n.witness)
 	n.healer = newHealer(n)
-	n.monitor.mvcc, n.monitor.healer = n.mvcc, n.healer
+	n.repairer = newRepairer(n)
 	n.hub = watch.NewHub(n.mvcc, n.mvcc.Snapshot().Revision(), n.watchOptions())
 	n.applier = replication.NewApplier(n.mvcc, n.hub)
+	n.loader = newLoader(n)
 	if err := n.readCluster(ctx); err != nil {
 		n.hub.Close(nil)
 		return n.closeStore(err, nil)
 	}
 	return nil
-}
-
-// openStore opens the data directory and registers the node. A damaged store is set aside and replaced. A store that
-// may be an older copy of the node's disk keeps its data. In both cases the node becomes a new incarnation, so that it
-// isn't trusted to remember its earlier promises and acks.
-func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
-	st, err := n.tryStore(ctx, n.o.NewIncarnation)
-	switch {
-	case errors.Is(err, registry.ErrRolledBack):
-		n.log.Warn("the data directory may be older than this node's last promise: it becomes a new incarnation", "event", logevent.NewIncarnation, "reason", err)
-		return n.tryStore(ctx, true)
-	case errors.Is(err, mvcc.ErrCorrupt):
-		aside, serr := mvcc.SetAside(n.o.DataDir)
-		if serr != nil {
-			return nil, errors.Join(err, serr)
-		}
-		n.log.Error("the local copy can't be trusted; it was set aside and a new one begins", "event", logevent.DataSetAside, "path", aside, "error", err)
-		return n.tryStore(ctx, false)
-	}
-	return st, err
-}
-
-func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, error) {
-	st, err := mvcc.Open(ctx, mvcc.Options{
-		Dir: n.o.DataDir, ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, NewIncarnation: newIncarnation, ValueCache: n.o.ValueCache,
-		Logger: n.log.Named("mvcc"), Metrics: n.meters.mvcc,
-		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.Testing.BeforeDiskWrite, WriteError: n.o.Testing.DiskWriteError,
-		LargeDeletion: n.o.Testing.LargeDeletion,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("node: opening the data directory %s: %w", n.o.DataDir, err)
-	}
-	if err := n.register(ctx, st); err != nil {
-		return nil, errors.Join(fmt.Errorf("node: registering as %q: %w", n.o.NodeID, err), st.Close())
-	}
-	return st, nil
 }
 
 func (n *Node) watchOptions() watch.Options {
@@ -219,7 +185,7 @@ func (n *Node) watchOptions() watch.Options {
 		BudgetBytes: max(int(n.o.API.AnswerBudget/2), watch.DefaultBudget),
 		Header: func(rev record.Revision) *etcdpb.ResponseHeader {
 			return &etcdpb.ResponseHeader{
-				ClusterId: n.monitor.number.Load(), MemberId: backend{n}.MemberID(),
+				ClusterId: n.witness.ClusterNumber(), MemberId: backend{n}.MemberID(),
 				Revision: int64(rev), RaftTerm: uint64(n.mvcc.Tail().Epoch),
 			}
 		},
@@ -229,24 +195,14 @@ func (n *Node) watchOptions() watch.Options {
 // readCluster checks the bucket against the node's history at startup, and applies the compaction revision of
 // cluster.json.
 func (n *Node) readCluster(ctx context.Context) error {
-	if err := n.monitor.load(ctx); err != nil {
-		return fmt.Errorf("node: %w", err)
-	}
-	var c *registry.Cluster
-	waiting := func(_ int, err error) {
-		n.log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", n.o.Store.String(), "error", err)
-	}
-	err := retry.Do(ctx, 0, waiting, func() (err error) {
-		c, err = n.monitor.check(ctx, true)
-		return err
-	})
+	c, err := n.witness.Start(ctx)
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
 	if c == nil {
 		return nil
 	}
-	n.loadsAhead = mayLoadAhead(n.mvcc.Tail(), *c)
+	n.loader.loadsAhead = mayLoadAhead(n.mvcc.Tail(), *c)
 	if c.CompactionRevision > n.mvcc.CompactRevision() && c.CompactionRevision <= n.mvcc.Snapshot().Revision() {
 		if err := n.mvcc.Compact(ctx, c.CompactionRevision); err != nil {
 			return fmt.Errorf("node: compacting to %d as %s says: %w", c.CompactionRevision, registry.ClusterKey, err)
@@ -257,22 +213,6 @@ func (n *Node) readCluster(ctx context.Context) error {
 
 func (n *Node) ref() registry.NodeRef {
 	return registry.NodeRef{NodeID: n.o.NodeID, Incarnation: n.mvcc.Incarnation()}
-}
-
-func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record.Revision) error {
-	_, err := n.witnessed.UpdateAsPrimary(ctx, epoch, n.ref(), func(c *registry.Cluster) error {
-		c.CompactionRevision = max(c.CompactionRevision, rev)
-		return nil
-	})
-	return err
-}
-
-// asDeposed wraps the registry errors that end a term in primary.ErrDeposed.
-func asDeposed(err error) error {
-	if errors.Is(err, registry.ErrDeposed) || registry.Retired(err) || errors.As(err, new(*registry.MismatchError)) {
-		return fmt.Errorf("%w: %w", primary.ErrDeposed, err)
-	}
-	return err
 }
 
 // fail stops the node with a fatal error. Only the first error is kept.
@@ -333,120 +273,3 @@ func (n *Node) Incarnation() string { return n.mvcc.Incarnation() }
 
 // Revision returns the newest revision that this node knows to be committed.
 func (n *Node) Revision() record.Revision { return n.mvcc.Snapshot().Revision() }
-
-// backend implements etcdapi.Backend.
-type backend struct{ n *Node }
-
-// A route is the destination of the requests that need the Primary. With the zero value, they wait.
-type route struct {
-	primary  etcdapi.Primary
-	redirect bool // fail the request, so that the client retries it on another node
-}
-
-// route returns the current route, or the zero value and a channel that is closed at the next change.
-func (b backend) route() (route, <-chan struct{}) {
-	p, changed := b.n.state.leader()
-	return route{p, b.n.health.Redirects()}, changed
-}
-
-func (b backend) Primary(ctx context.Context) (etcdapi.Primary, error) {
-	r, err := b.n.awaitState(ctx, b.route)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", primary.ErrNotPrimary, err)
-	}
-	if r.redirect {
-		return nil, etcdapi.ErrUseOtherNode
-	}
-	return r.primary, nil
-}
-
-func (b backend) Leader() etcdapi.LeaderView { return b.n.state }
-func (b backend) Store() *mvcc.Store         { return b.n.mvcc }
-
-// Hub returns nil until a revision is published, because a watch from "now" would have no start revision.
-func (b backend) Hub() *watch.Hub {
-	if b.n.mvcc.Snapshot().Revision() == 0 {
-		return nil
-	}
-	return b.n.hub
-}
-
-func (b backend) MemberID() uint64 {
-	cs := b.n.ClusterState()
-	return memberID(cs, b.n.o.NodeID)
-}
-
-// Status translates the node's readiness into etcd's terms, for Maintenance.Status, Alarm and /health.
-func (b backend) Status() etcdapi.Status {
-	cs := b.n.ClusterState()
-	assessed, use := b.n.health.Assess(), b.n.quotaUse()
-	ready := assessed.Ready
-	st := etcdapi.Status{
-		MemberID: memberID(cs, b.n.o.NodeID), Epoch: record.Epoch(cs.Epoch), Corrupt: !assessed.Serves,
-		NoSpace: ready.Code == CodeStorage || ready.Warning.Code == CodeDisk || use.Reached(), DBSizeQuota: use.Limit,
-	}
-	if cs.Primary != nil {
-		st.LeaderID = memberID(cs, cs.Primary.NodeId)
-	}
-	st.DBSize, st.DBSizeInUse = b.n.mvcc.Size()
-	for _, why := range []string{ready.Reason, ready.Warning.Reason} {
-		if why != "" {
-			st.Errors = append(st.Errors, validText(why))
-		}
-	}
-	if st.LeaderID == 0 || !b.n.state.HasLeader() {
-		st.Errors = append(st.Errors, "etcdserver: no leader")
-	}
-	return st
-}
-
-func memberID(cs *pb.ClusterState, nodeID string) uint64 {
-	for _, m := range cs.Members {
-		if m.NodeId == nodeID {
-			return m.MemberId
-		}
-	}
-	return 0
-}
-
-// MembersFunc asks the elector for the members.
-type MembersFunc func(context.Context) ([]*pb.Member, error)
-
-// membersTimeout bounds a request for the member list. After that, the last known list is used.
-const membersTimeout = time.Second
-
-func (b backend) Members(ctx context.Context) ([]*etcdpb.Member, error) {
-	if b.n.members != nil {
-		if list := b.n.members.list(ctx); len(list) > 0 {
-			return list, nil
-		}
-	}
-	members := b.n.askForMembers(ctx)
-	if len(members) == 0 {
-		cs, err := b.n.awaitState(ctx, b.n.state.withMembers)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", primary.ErrNotPrimary, err)
-		}
-		members = cs.Members
-	}
-	out := make([]*etcdpb.Member, 0, len(members))
-	for _, m := range members {
-		out = append(out, &etcdpb.Member{ID: m.MemberId, Name: m.NodeId, ClientURLs: b.n.clientURLs(ctx, m), PeerURLs: m.PeerUrls})
-	}
-	return out, nil
-}
-
-// askForMembers returns the elector's list of members, or nil if the elector doesn't answer.
-func (n *Node) askForMembers(ctx context.Context) []*pb.Member {
-	if n.o.Network.Members == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
-	defer cancel()
-	members, err := n.o.Network.Members(ctx)
-	if err != nil {
-		n.log.Debug("the elector did not answer; using the last pushed members", "error", err)
-		return nil
-	}
-	return members
-}

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/internal/membership"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
@@ -63,6 +64,9 @@ type Options struct {
 	// ClusterFlags identify the cluster in the netsyctl commands that /readyz suggests.
 	ClusterFlags []string
 }
+
+// Membership describes a node that serves etcd's member calls.
+type Membership = membership.Membership
 
 // A SeedCheck judges records that the caller has put on the disk before the node started, given the disk's lineage and
 // cluster.json. isCache is true while the node has neither met a cluster nor promised an epoch.
@@ -156,6 +160,12 @@ type Dialer interface {
 func (o *Options) AdjustSettings(change func(primary.Settings) primary.Settings) {
 	current := o.Settings
 	o.Settings = func() primary.Settings { return change(current()) }
+}
+
+// delays returns how long a Primary with this node's settings holds writes on purpose.
+func (o *Options) delays() (write, heartbeat time.Duration) {
+	d := o.Settings().Durability
+	return d.CommitInterval, d.HeartbeatDelay
 }
 
 func (o *Options) complete() error {

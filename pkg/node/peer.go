@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,7 +21,7 @@ type peerNode struct{ n *Node }
 
 // State returns the node's current state.
 func (p peerNode) State() *pb.NodeState {
-	return p.n.nodeState(p.n.mvcc.ElectionState())
+	return p.nodeState(p.n.mvcc.ElectionState())
 }
 
 // Changed returns a channel that is closed when the state changes, to trigger a heartbeat.
@@ -30,7 +29,7 @@ func (p peerNode) Changed() <-chan struct{} { return p.n.state.Changed() }
 
 // PrepareEpoch promises epoch, and immediately ends any term of a lower epoch.
 func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error) {
-	if _, mismatch := p.n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
+	if mismatch := p.n.witness.Mismatch(); mismatch != nil && mismatch.Kind.StopsNode() {
 		return nil, mismatch
 	}
 	p.n.endTermBelow(epoch) // end the term first, because the promise may block on the same faulty disk that caused the election
@@ -43,12 +42,12 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 		return nil, err
 	}
 	p.n.endTermBelow(epoch)
-	return p.n.nodeState(es), nil
+	return p.nodeState(es), nil
 }
 
 // ClusterState records the elector's cluster state and wakes runRoles, unless the state belongs to another history.
 func (p peerNode) ClusterState(cs *pb.ClusterState) {
-	if p.n.monitor.observeElector(cs) {
+	if p.n.witness.ObserveElector(cs) {
 		p.n.learn(cs)
 	}
 }
@@ -71,44 +70,6 @@ func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
 	default:
 	}
 }
-
-func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
-	role, assessed := n.state.currentRole(), n.health.Assess()
-	ready, users := assessed.Ready, (*pb.Users)(nil)
-	if a := n.mvcc.Snapshot().Auth(); a.Recorded() {
-		u, r := a.Count()
-		users = &pb.Users{Enabled: a.Enabled(), Users: int64(u), Roles: int64(r), Quotas: n.roleQuotas()}
-	}
-	var heartbeatUploads int64
-	if term, _ := n.state.current(); term != nil {
-		heartbeatUploads = term.HeartbeatUploads()
-	}
-	return &pb.NodeState{
-		NodeId: n.o.NodeID, Incarnation: n.mvcc.Incarnation(),
-		Health: assessed.Electable.Health, HealthReason: validText(assessed.Electable.Reason), PrimaryState: role,
-		StartTimeUnixNano: n.started.UnixNano(),
-		Tail:              &pb.Pos{Epoch: int64(es.Tail.Epoch), Revision: int64(es.Tail.Revision)},
-		CommittedRevision: int64(n.mvcc.Snapshot().Revision()),
-		PromisedEpoch:     int64(es.Promised), ServedEpoch: int64(es.Served), Leaving: n.state.isStopping(),
-		Unflushed: n.unflushed(), Resigned: n.state.resignation(),
-		Readiness: &pb.Readiness{
-			Code: string(ready.Code), Reason: validText(ready.Reason),
-			Warning: validText(ready.Warning.Reason), WarningCode: string(ready.Warning.Code),
-		},
-		Quota:          n.quotaOfTerm(),
-		FollowingEpoch: new(int64(n.state.following())),
-		Users:          users,
-		History:        n.monitor.report(),
-		Vitals:         n.health.Vitals(),
-		Copy:           n.healer.Report(),
-
-		HeartbeatUploads: heartbeatUploads,
-	}
-}
-
-// validText replaces invalid UTF-8 in text. Reasons quote errors, which may hold any bytes, and gRPC ends a stream if a
-// string field isn't UTF-8.
-func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // Follow serves a replica's stream if this node is the active Primary, or a starting Primary that needs acks to become
 // active.
@@ -159,7 +120,7 @@ func (l local) ReadIndex(ctx context.Context, asker forward.Asker) (forward.Read
 // says that it was removed.
 func (p peerNode) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	if p.n.members != nil && ref == p.n.ref() {
-		if err := p.n.members.checkRemoved(ctx); !errors.Is(err, ErrRemoved) {
+		if err := p.n.members.CheckRemoved(ctx); !errors.Is(err, ErrRemoved) {
 			return err
 		}
 		return nil

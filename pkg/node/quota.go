@@ -6,7 +6,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
-	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
 
@@ -20,27 +19,6 @@ func (n *Node) quotaUse() quota.Use {
 		return *told
 	}
 	return quota.Use{Limit: n.o.Settings().QuotaBytes()}
-}
-
-// quotaOfTerm returns the quota usage if this node is the Primary, and nil otherwise.
-func (n *Node) quotaOfTerm() *pb.QuotaUse {
-	r, _ := n.state.current()
-	if r == nil {
-		return nil
-	}
-	return r.QuotaUse().Message()
-}
-
-// roleQuotas returns the quota and usage of each auth role if this node is the Primary.
-func (n *Node) roleQuotas() (all []*pb.RoleQuota) {
-	r, _ := n.state.current()
-	if r == nil {
-		return nil
-	}
-	for _, u := range r.TenantUse() {
-		all = append(all, &pb.RoleQuota{Role: u.Role, Bytes: u.Quota.Bytes, Writes: u.Quota.Writes, InUse: u.InUse})
-	}
-	return all
 }
 
 // SetQuota sets a role's quota.

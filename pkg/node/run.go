@@ -28,7 +28,7 @@ func (n *Node) Run(ctx context.Context) error {
 	clientHealth := health.NewServer()
 	peer := n.peerServer()
 	n.state.start()
-	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.o.Network.Client), "peer", addrOf(n.o.Network.Peer),
+	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.sockets.client), "peer", addrOf(n.sockets.peer),
 		"store", n.o.Store.String(), "incarnation", n.mvcc.Incarnation(), "tail", n.mvcc.Tail().String())
 
 	// The contexts of the three phases are cancelled in this order: the first when the shutdown begins, the second when
@@ -48,8 +48,8 @@ func (n *Node) Run(ctx context.Context) error {
 			return run()
 		})
 	}
-	if n.o.Network.Peer != nil {
-		essential(func() error { return ignoreStopped(peer.Serve(n.o.Network.Peer)) })
+	if n.sockets.peer != nil {
+		essential(func() error { return ignoreStopped(peer.Serve(n.sockets.peer)) })
 	}
 	stopClients := n.serveClients(serving, &g, clientHealth, stop)
 	stopHealth := n.publishHealth(serving, clientHealth) // outlives g, to report a shutdown that hangs
@@ -60,7 +60,7 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 	}
 	if n.members != nil {
-		essential(func() error { return n.members.awaitRemoval(serving) })
+		essential(func() error { return n.members.AwaitRemoval(serving) })
 	}
 	unlinked := make(chan struct{})
 	essential(func() error { return n.awaitUnlinked(serving, unlinked) })
@@ -85,7 +85,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.shutdown.awaitTimeout()
 		return nil
 	})
-	diskNeeded := n.shutdown.run(stopClients, peer, func() { stopFollowing(); <-rolesEnded; <-n.preloaded })
+	diskNeeded := n.shutdown.run(stopClients, peer, func() { stopFollowing(); <-rolesEnded; <-n.loader.preloaded })
 	n.api.Wait()
 	stopReleasing()
 	err := g.Wait()
@@ -104,19 +104,6 @@ func (n *Node) Run(ctx context.Context) error {
 	return n.closeStore(err, diskNeeded)
 }
 
-// awaitUnlinked closes unlinked and returns an error if the data directory's files lose their names. The node must
-// not go on voting with them. It stops as for a signal, and not by Node.fail, so that it uploads its records first.
-func (n *Node) awaitUnlinked(ctx context.Context, unlinked chan<- struct{}) error {
-	err := n.mvcc.AwaitUnlinked(ctx)
-	if err == nil {
-		return nil
-	}
-	close(unlinked)
-	n.log.Error("the data directory is gone: the node gives up its vote, and exits once the cluster has its writes",
-		"event", logevent.DataUnlinked, "error", err)
-	return fmt.Errorf("node: %w; find what did that, and start the node again", err)
-}
-
 // loop is a background task of a node. It handles its own errors, or passes them to Node.fail.
 type loop struct {
 	name  string          // labels the task's goroutines in profiles
@@ -130,15 +117,15 @@ func (n *Node) loops(serving, following context.Context) []loop {
 		{"health", serving, n.health.Probe},
 		{"scrub-disk", serving, n.mvcc.Scrub},
 		{"resync", serving, n.healer.Run},
-		{"registration", serving, n.stayRegistered},
+		{"registration", serving, n.registrar.Run},
 		{"find-primary", serving, n.findPrimary},
-		{"check-bucket", serving, n.monitor.watch},
-		{"scrub-bucket", serving, func(ctx context.Context) { n.monitor.scrubBucket(ctx, n.o.Handoff) }},
-		{"preload", serving, n.loadAhead},
+		{"check-bucket", serving, n.witness.Watch},
+		{"scrub-bucket", serving, func(ctx context.Context) { n.repairer.run(ctx, n.o.Handoff) }},
+		{"preload", serving, n.loader.loadAhead},
 		{"usage", serving, n.usage.Run},
 		{"expire-values", serving, n.mvcc.ExpireValues},
 		{"save-committed", following, n.mvcc.NoteCommitted},
-		{"save-bucket-state", following, n.monitor.keepSaved},
+		{"save-bucket-state", following, n.witness.KeepSaved},
 	}
 }
 
@@ -151,14 +138,14 @@ func (n *Node) awaitUse(ctx context.Context) {
 		if leader != nil {
 			return
 		}
-		if n.loading.Load() {
+		if n.loader.loading.Load() {
 			busy = time.Now()
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(primaryDiscoveryTimeout / 10): // n.loading has no change notification
+		case <-time.After(primaryDiscoveryTimeout / 10): // n.loader.loading has no change notification
 		}
 	}
 }
@@ -211,4 +198,15 @@ func ignoreStopped(err error) error {
 		return nil
 	}
 	return err
+}
+
+// Deregister marks the node as gone, so that a successor neither lists it nor waits for it. Call it only after Run has
+// returned nil. If it fails, the next elector deregisters the node after its timeout.
+func (n *Node) Deregister(ctx context.Context) {
+	if n.o.Network.Sleeps || n.o.Stop.Timeout <= 0 { // stay registered if the node only sleeps, or has not given up its vote
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	n.registrar.Deregister(ctx)
 }

@@ -162,7 +162,7 @@ func (d *shutdown) drain(term *primary.Term) {
 			if err != nil {
 				d.n.log.Warn("draining was cut short", "event", logevent.PrimaryDrainFailed, "error", err)
 			}
-			d.logEnd = d.n.monitor.logEnd().Pos
+			d.logEnd = logEnd(d.n.mvcc)
 			return
 		case <-outOfTime:
 			outOfTime = nil
@@ -184,10 +184,10 @@ func (d *shutdown) drain(term *primary.Term) {
 // ErrDiskNeeded. The node must have ended its term.
 func (d *shutdown) release() error {
 	n := d.n
-	if err := n.monitor.err(); err != nil && !n.monitor.holdsOnlyCache() {
+	if err := n.witness.Err(); err != nil && !n.witness.HoldsOnlyCache() {
 		return d.diskNeeded(err)
 	}
-	d.checker = n.monitor.newChecker()
+	d.checker = n.repairer.newChecker()
 	d.leaver = leaver{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
 	// The node follows until it is dropped, because writes may need its acks until then. It then
 	// asks again, because a Primary may give a replica its vote back.
@@ -220,7 +220,7 @@ func (d *shutdown) checkRelease() error {
 	ctx, attempt := progress.Track(d.ctx)
 	d.checking.Store(attempt)
 	defer d.checking.Store(nil)
-	check := resync.Release{Stopped: true, CheckBucket: d.makeLoadable, CheckDocuments: d.n.monitor.checkDocuments}
+	check := resync.Release{Stopped: true, CheckBucket: d.makeLoadable, CheckDocuments: d.n.repairer.checkDocuments}
 	err := d.n.healer.CheckRelease(ctx, check)
 	if !errors.Is(err, resync.ErrUnlogged) {
 		return err
@@ -266,14 +266,14 @@ func needsOperator(err error) bool {
 
 // makeLoadable returns nil if a successor could load the bucket, if necessary after a repair from this node's copy.
 func (d *shutdown) makeLoadable(ctx context.Context) error {
-	h := &d.n.monitor
-	if err := h.loadable(ctx, d.checker); !errors.Is(err, scrub.ErrBroken) {
+	r := d.n.repairer
+	if err := r.loadable(ctx, d.checker); !errors.Is(err, scrub.ErrBroken) {
 		return err
 	}
-	if err := h.repair(ctx, d.checker); err != nil {
+	if err := r.repair(ctx, d.checker); err != nil {
 		return err
 	}
-	return h.loadable(ctx, d.checker)
+	return r.loadable(ctx, d.checker)
 }
 
 func (d *shutdown) report(cause error) {
@@ -289,7 +289,7 @@ func (d *shutdown) diskNeeded(cause error) error {
 func (d *shutdown) atRisk() string {
 	_, logged, _ := d.n.mvcc.Logged()
 	switch tail := d.n.mvcc.Tail().Revision; {
-	case d.n.monitor.kind() != "", d.resigned:
+	case d.n.witness.Kind() != "", d.resigned:
 		return fmt.Sprintf("revisions up to %d", tail)
 	case tail > logged.Revision:
 		return fmt.Sprintf("revisions %d to %d", logged.Revision+1, tail)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -53,6 +54,9 @@ func (s *state) update(f func(*state)) {
 	s.changed = make(chan struct{})
 }
 
+// wake wakes all waiters, after a change of something outside the state that they also look at.
+func (s *state) wake() { s.update(func(*state) {}) }
+
 // Changed returns a channel that is closed at the next change.
 func (s *state) Changed() <-chan struct{} {
 	s.mu.Lock()
@@ -98,8 +102,8 @@ func (s *state) setRemote(r *remote) {
 	})
 }
 
-// following returns the epoch of the Primary that this node follows, or 0.
-func (s *state) following() record.Epoch {
+// followedEpoch returns the epoch of the Primary that this node follows, or 0.
+func (s *state) followedEpoch() record.Epoch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.remote == nil || s.remote.over() {
@@ -238,10 +242,12 @@ func (s *state) currentRole() pb.PrimaryState {
 
 // ClusterState returns the last state received from an elector. Its Seq is 0 if there was none. The caller must not
 // modify it.
-func (n *Node) ClusterState() *pb.ClusterState {
-	n.state.mu.Lock()
-	defer n.state.mu.Unlock()
-	return n.state.cluster
+func (n *Node) ClusterState() *pb.ClusterState { return n.state.clusterState() }
+
+func (s *state) clusterState() *pb.ClusterState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cluster
 }
 
 // alone reports whether this is the only known node.
@@ -253,4 +259,46 @@ func (n *Node) alone() bool {
 		}
 	}
 	return true
+}
+
+// signal wakes the receiver of c, which has capacity 1, unless an earlier signal is still pending.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// until returns a context that ends as soon as over returns true. It checks over at each change of
+// the node's state. The returned function cancels the context, and waits for the checks to end.
+func (s *state) until(ctx context.Context, over func(*pb.ClusterState) bool) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			changed := s.Changed()
+			if over(s.clusterState()) {
+				cancel(primary.ErrDeposed)
+			}
+			select {
+			case <-ctx.Done():
+			case <-changed:
+			}
+		}
+	})
+	return ctx, func() { cancel(nil); watching.Wait() }
+}
+
+// untilStopping calls f if the node begins to stop. Calling the returned function cancels that.
+func (s *state) untilStopping(f func()) (end func()) {
+	done, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		select {
+		case <-s.stopping:
+			f()
+		case <-done:
+		}
+	}()
+	return func() { close(done); <-ended }
 }

@@ -98,9 +98,9 @@ func TestAwaitUse(t *testing.T) {
 			{"it is elected", 0, primaryDiscoveryTimeout / 3, primaryDiscoveryTimeout / 3},
 		} {
 			n := &Node{state: newState()}
-			n.loading.Store(c.loads > 0)
+			n.loader.loading.Store(c.loads > 0)
 			if c.loads > 0 {
-				time.AfterFunc(c.loads, func() { n.loading.Store(false) })
+				time.AfterFunc(c.loads, func() { n.loader.loading.Store(false) })
 			}
 			if c.leads > 0 {
 				time.AfterFunc(c.leads, func() { n.state.setRemote(&remote{following: t.Context()}) })

@@ -161,3 +161,6 @@ func primaryAmong(peers []*pb.NodeState) (primary *pb.NodeState) {
 	}
 	return primary
 }
+
+// ErrReload means that a node has given up its local copy. Its next start loads a new one from the bucket.
+var ErrReload = errors.New("the next start loads a new copy from the bucket")

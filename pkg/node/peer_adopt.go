@@ -48,12 +48,12 @@ func (n *Node) adopt(ctx context.Context, q adoption) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("node: %s is not a known member", q.source)
-	case !n.isPreloaded():
+	case !n.loader.isPreloaded():
 		return errors.New("node: still loading the object log")
-	case n.monitor.kind() != "": // the node may have the only copy of records that the bucket has lost
-		return n.monitor.err()
+	case n.witness.Kind() != "": // the node may have the only copy of records that the bucket has lost
+		return n.witness.Err()
 	}
-	ctx, cancel := n.until(ctx, func(cs *pb.ClusterState) bool {
+	ctx, cancel := n.state.until(ctx, func(cs *pb.ClusterState) bool {
 		return record.Epoch(cs.Epoch) >= q.epoch || n.mvcc.ElectionState().Promised != q.epoch
 	})
 	defer cancel()
@@ -65,12 +65,12 @@ func (n *Node) adopt(ctx context.Context, q adoption) error {
 	before := n.mvcc.Tail()
 	err = replication.Adopt(ctx, n.mvcc, q.epoch, client)
 	if errors.Is(err, replication.ErrBehind) {
-		if err = n.catchUp(ctx); err == nil {
+		if err = n.loader.catchUp(ctx); err == nil {
 			err = replication.Adopt(ctx, n.mvcc, q.epoch, client)
 		}
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("node: copying the records of %s: %w", q.source, err), n.followFailed(err))
+		return errors.Join(fmt.Errorf("node: copying the records of %s: %w", q.source, err), n.replicationFailed(err))
 	}
 	n.log.Info("copied the records of a node that can't lead", "event", logevent.HistoryAdopted,
 		"node", q.source, "local_tail", before.String(), "tail", n.mvcc.Tail())

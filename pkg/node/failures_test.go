@@ -61,7 +61,7 @@ func TestDegradationGrows(t *testing.T) {
 	if _, err := db.ExecContext(t.Context(), "UPDATE meta SET compact_revision = compact_revision + 1"); err != nil { // simulate another process
 		t.Fatal(err)
 	}
-	if err := (watchedNode{peerNode: peerNode{n}}).CheckDisk(t.Context()); n.fatal() == nil {
+	if err := (healthSource{peerNode: peerNode{n}}).CheckDisk(t.Context()); n.fatal() == nil {
 		t.Errorf("the check returned %v, want the node to stop", err)
 	}
 	if err := n.closeStore(n.fatal(), nil); !errors.Is(err, mvcc.ErrPoisoned) {

@@ -83,7 +83,7 @@ func (d *shutdown) resignVote() error {
 // answers and reaches the bucket will do so in the end, which counts as progress.
 func (d *shutdown) askPrimary() error {
 	n := d.n
-	l, address, ok := n.toFollow()
+	l, address, ok := n.primaryToFollow()
 	if !ok {
 		return primary.ErrNotPrimary
 	}

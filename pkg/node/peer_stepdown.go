@@ -29,14 +29,14 @@ func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.E
 	n := p.n
 	r, _ := n.state.current()
 	if r == nil || r.Epoch() != epoch {
-		return nil, n.notPrimary(epoch)
+		return nil, p.notPrimary(epoch)
 	}
-	if err := n.mayStepDown(successor); err != nil {
+	if err := p.mayStepDown(successor); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
-	defer n.untilStopping(cancel)()
+	defer n.state.untilStopping(cancel)()
 
 	hint := &pb.Resignation{Epoch: int64(epoch), Successor: successor}
 	if !n.state.beginHandOver(r, hint) {
@@ -46,7 +46,7 @@ func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.E
 	if err := r.HandOver(ctx, successor); err != nil {
 		now := n.state.endHandOver(r)
 		n.log.Warn("did not step down", "event", logevent.PrimaryStepDownFailed, "epoch", epoch, "successor", successor, "error", err)
-		return nil, n.handOverFailed(epoch, err, now)
+		return nil, p.handOverFailed(epoch, err, now)
 	}
 	tail := n.mvcc.Tail()
 	return &pb.StepDownResponse{Epoch: int64(epoch), Tail: &pb.Pos{Epoch: int64(tail.Epoch), Revision: int64(tail.Revision)}}, nil
@@ -97,7 +97,8 @@ func (s *state) primaryAfter(epoch record.Epoch) (nodeID string, changed <-chan 
 }
 
 // mayStepDown rejects requests that can't succeed, before any write is blocked.
-func (n *Node) mayStepDown(successor string) error {
+func (p peerNode) mayStepDown(successor string) error {
+	n := p.n
 	cs := n.ClusterState()
 	known := slices.ContainsFunc(cs.Members, func(m *pb.Member) bool { return m.NodeId == successor })
 	switch {
@@ -117,12 +118,12 @@ func (n *Node) mayStepDown(successor string) error {
 }
 
 // handOverFailed converts the error of a hand-over into a refusal, unless the outcome is unknown.
-func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) error {
+func (p peerNode) handOverFailed(epoch record.Epoch, err error, now afterHandOver) error {
 	switch {
 	case errors.Is(err, primary.ErrMayEnd):
 		return err
 	case now == isOver:
-		return n.notPrimary(epoch) // the term ended for another reason
+		return p.notPrimary(epoch) // the term ended for another reason
 	case now == stops:
 		return refused(pb.StepDownRefusal_REASON_BUSY, fmt.Errorf("node: the node is stopping, which hands over anyway: %w", err))
 	}
@@ -137,7 +138,8 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 	return refused(pb.StepDownRefusal_REASON_BUSY, err) // another hand-over is running, or this one never started
 }
 
-func (n *Node) notPrimary(epoch record.Epoch) error {
+func (p peerNode) notPrimary(epoch record.Epoch) error {
+	n := p.n
 	cs := n.ClusterState()
 	e := refused(pb.StepDownRefusal_REASON_NOT_PRIMARY, fmt.Errorf("%w of epoch %d", primary.ErrNotPrimary, epoch))
 	if cs.Primary.GetNodeId() != n.o.NodeID {
@@ -148,20 +150,6 @@ func (n *Node) notPrimary(epoch record.Epoch) error {
 
 func refused(reason pb.StepDownRefusal_Reason, err error) *peer.StepDownRefused {
 	return &peer.StepDownRefused{Reason: reason, Err: err}
-}
-
-// untilStopping calls f if the node begins to stop. Calling the returned function cancels that.
-func (n *Node) untilStopping(f func()) (end func()) {
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		select {
-		case <-n.state.stopping:
-			f()
-		case <-done:
-		}
-	}()
-	return func() { close(done); <-ended }
 }
 
 // beginHandOver marks r as draining, and publishes the hint so that electors have it before the term ends.
@@ -220,18 +208,4 @@ func (s *state) resignation() *pb.Resignation {
 		return nil
 	}
 	return proto.CloneOf(s.steppedDown)
-}
-
-// unflushed returns the backlog if this node is the active Primary, and nil otherwise.
-func (n *Node) unflushed() *pb.Unflushed {
-	r, _ := n.state.current()
-	if r == nil {
-		return nil
-	}
-	u := r.Unflushed()
-	msg := &pb.Unflushed{Revisions: u.Revisions, Bytes: u.Bytes, OldestAgeNanos: int64(u.Age)}
-	if left, ok := r.TimeLeft(); ok {
-		msg.TimeLeftNanos = max(int64(left), 1)
-	}
-	return msg
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
@@ -39,9 +40,8 @@ const (
 	snapshotsTimeout = 15 * time.Second
 )
 
-// watchSnapshots updates the snapshot gauges until ctx ends.
-func (n *Node) watchSnapshots(ctx context.Context) {
-	g := n.meters.snapshots
+// watch updates the gauges until ctx ends.
+func (g snapshotGauges) watch(ctx context.Context, snapshots *snapshot.Store, log hclog.Logger) {
 	known := false
 	defer func() {
 		if known {
@@ -49,7 +49,7 @@ func (n *Node) watchSnapshots(ctx context.Context) {
 		}
 	}()
 	for {
-		if s, ok := n.newestSnapshot(ctx); ok {
+		if s, ok := newestSnapshot(ctx, snapshots, log); ok {
 			g.revision.Set(float64(s.Revision))
 			g.at.Set(float64(s.Modified.Unix()))
 			g.bytes.Set(float64(s.Size))
@@ -65,12 +65,12 @@ func (n *Node) watchSnapshots(ctx context.Context) {
 }
 
 // newestSnapshot returns the newest snapshot in the bucket. Only metrics depend on it.
-func (n *Node) newestSnapshot(ctx context.Context) (s snapshot.Listed, ok bool) {
+func newestSnapshot(ctx context.Context, snapshots *snapshot.Store, log hclog.Logger) (s snapshot.Listed, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotsTimeout)
 	defer cancel()
-	all, err := n.snapshots.List(ctx)
+	all, err := snapshots.List(ctx)
 	if err != nil {
-		n.log.Debug("could not list the snapshots", "error", err)
+		log.Debug("could not list the snapshots", "error", err)
 	}
 	if err != nil || len(all) == 0 {
 		return s, false

@@ -16,7 +16,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/node/internal/forward"
 	"github.com/netsy-io/netsy/pkg/node/internal/replication"
 	"github.com/netsy-io/netsy/pkg/node/resync"
@@ -33,9 +32,9 @@ func leadershipOf(cs *pb.ClusterState) leadership {
 	return leadership{record.Epoch(cs.Epoch), registry.NodeRef{NodeID: cs.Primary.GetNodeId(), Incarnation: cs.Primary.GetIncarnation()}}
 }
 
-// toFollow returns the term that this node should follow. ok is false if it knows of none that it may follow.
-func (n *Node) toFollow() (l leadership, address string, ok bool) {
-	if n.monitor.kind() != "" { // following could remove the only copy of records that the bucket has lost
+// primaryToFollow returns the term that this node should follow. ok is false if it knows of none that it may follow.
+func (n *Node) primaryToFollow() (l leadership, address string, ok bool) {
+	if n.witness.Kind() != "" { // following could remove the only copy of records that the bucket has lost
 		return l, "", false
 	}
 	cs := n.ClusterState()
@@ -64,13 +63,13 @@ const followRetry = 50 * time.Millisecond
 // records in vain.
 const diskRetry = time.Second
 
-// follow replicates l's term until the node learns that it is over, or ctx ends. It returns an error only if the node
+// serveAsReplica replicates l's term until the node learns that it is over, or ctx ends. It returns an error only if the node
 // must stop.
-func (n *Node) follow(ctx context.Context, l leadership, address string) error {
+func (n *Node) serveAsReplica(ctx context.Context, l leadership, address string) error {
 	n.meters.replicaRole.Enter()
 	defer n.meters.replicaRole.Leave()
-	ctx, cancel := n.until(ctx, func(cs *pb.ClusterState) bool {
-		return leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch || n.monitor.kind() != ""
+	ctx, cancel := n.state.until(ctx, func(cs *pb.ClusterState) bool {
+		return leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch || n.witness.Kind() != ""
 	})
 	defer cancel()
 
@@ -84,16 +83,16 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	log := n.log.With("epoch", l.epoch, "primary", l.primary)
 	unloaded := wait.Backoff{First: followRetry, Longest: maxLoadRetry}
 	if n.mvcc.Tail().Revision == 0 { // load an empty copy from the bucket first, to reduce the load on the Primary
-		if fatal := n.followFailed(n.catchUp(ctx)); fatal != nil {
+		if fatal := n.replicationFailed(n.loader.catchUp(ctx)); fatal != nil {
 			return fatal
 		}
 	}
 	for last := ""; ctx.Err() == nil; {
-		err := n.followOrLoad(ctx, l, client)
+		err := n.replicateOrLoad(ctx, l, client)
 		if ctx.Err() != nil {
 			return nil
 		}
-		if fatal := n.followFailed(err); fatal != nil {
+		if fatal := n.replicationFailed(err); fatal != nil {
 			return fatal
 		}
 		if err != nil && err.Error() != last { // a lasting failure is logged once
@@ -123,41 +122,39 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 // maxLoadRetry limits the backoff between attempts to load the bucket, each of which may read a whole snapshot.
 const maxLoadRetry = 15 * time.Second
 
-var errNotLoaded = errors.New("node: the object log could not be loaded")
-
-// followOrLoad replicates from the Primary until one stream ends, and loads the object log if the local copy is too far
+// replicateOrLoad replicates from the Primary until one stream ends, and loads the object log if the local copy is too far
 // behind.
-func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
+func (n *Node) replicateOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
 	// Wait until the bucket is repaired, because data copied from the Primary would later be mistaken for independent
 	// confirmation.
 	if n.healer.LoadFailed() {
-		if err := n.catchUp(ctx); resync.MetDamage(err) {
+		if err := n.loader.catchUp(ctx); resync.MetDamage(err) {
 			return err
 		}
 	}
-	err := n.followOnce(ctx, l, client)
+	err := n.replicateOnce(ctx, l, client)
 	if errors.Is(err, replication.ErrBehind) || errors.Is(err, replication.ErrPurged) {
-		return n.catchUp(ctx)
+		return n.loader.catchUp(ctx)
 	}
 	return err
 }
 
-// followOnce opens one stream to the Primary, and replicates until that stream ends.
-func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClient) error {
+// replicateOnce opens one stream to the Primary, and replicates until that stream ends.
+func (n *Node) replicateOnce(ctx context.Context, l leadership, client pb.PeerClient) error {
 	following, over := context.WithCancel(ctx)
 	asker := func() forward.Asker { return forward.Asker{Node: n.ref(), Promised: n.mvcc.ElectionState().Promised} }
 	fwd := forward.NewClient(client, asker, n.log.Named("forward"), n.meters.forward)
 	defer fwd.Close()
 	defer n.state.setRemote(nil)
 	defer n.primaryQuota.Store(nil)
-	defer n.loading.Store(false)
+	defer n.loader.loading.Store(false)
 	defer over()
 	err := replication.Follow(ctx, replication.FollowConfig{
 		Store: n.mvcc, Self: n.ref(), Epoch: l.epoch, Primary: client, Applier: n.applier,
 		HeartbeatInterval: n.o.Settings().HeartbeatInterval, DegradationCount: n.o.Settings().Replication.DegradationCount,
-		Agreed: func() { n.loading.Store(true) },
+		Agreed: func() { n.loader.loading.Store(true) },
 		Following: func() {
-			n.loading.Store(false)
+			n.loader.loading.Store(false)
 			n.state.setRemote(&remote{Client: fwd, epoch: l.epoch, store: n.mvcc, following: following})
 			n.usage.Resume()
 		},
@@ -176,25 +173,8 @@ func saysNotPrimary(err error) bool {
 	return status.Code(errors.Unwrap(err)) == codes.FailedPrecondition
 }
 
-// catchUp brings the local copy to the end of the object log, for example when the Primary no longer has the records
-// that it lacks. It cancels watches that need revisions which a loaded snapshot has compacted.
-func (n *Node) catchUp(ctx context.Context) error {
-	n.loading.Store(true)
-	defer n.loading.Store(false)
-	end, err := catchup.CatchUp(ctx, catchup.Config{
-		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Limit: catchup.AnyEpoch, Logger: n.log.Named("loading"), Metrics: n.meters.loading,
-	})
-	n.healer.NoteLoad(err)
-	n.hub.Compacted(n.mvcc.CompactRevision())
-	if err != nil {
-		return fmt.Errorf("%w: %w", errNotLoaded, err)
-	}
-	n.log.Info("loaded the object log", "event", logevent.LogLoaded, "revision", end.Last.Revision)
-	return nil
-}
-
-// followFailed handles an error from following. It returns an error only if the node must stop.
-func (n *Node) followFailed(err error) error {
+// replicationFailed handles an error from following. It returns an error only if the node must stop.
+func (n *Node) replicationFailed(err error) error {
 	if _, ok := errors.AsType[*mvcc.TruncateError](err); ok {
 		// The Primary lacks records that this node knows to be committed. Continuing would hide the loss.
 		n.fail(fmt.Errorf("node: this copy and the Primary's contradict each other: %w", err))

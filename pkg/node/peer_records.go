@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"io"
 
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -59,4 +61,34 @@ func (p peerNode) CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsS
 		return err
 	}
 	return stream.Send(msg)
+}
+
+// copyServer extends GetNodeState with the checksums and the copy of cluster.json that other nodes' healers request.
+type copyServer struct {
+	pb.PeerServer
+	n *Node
+}
+
+// GetNodeState reads the state last, because the node may begin to stop while it computes a checksum.
+func (s copyServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRequest) (*pb.NodeState, error) {
+	var summed *pb.Copy
+	var cluster []byte
+	if request.GetSumAt() != nil {
+		summed = s.n.healer.ReportAt(ctx, request)
+	}
+	if request.GetReadCluster() {
+		c, err := s.n.ownCluster(ctx)
+		if err == nil {
+			cluster, err = c.Document()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	state, err := s.PeerServer.GetNodeState(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	state.Copy, state.ClusterJson = cmp.Or(summed, state.Copy), cluster
+	return state, nil
 }

@@ -1,4 +1,4 @@
-package node
+package witness
 
 import (
 	"testing"
@@ -29,8 +29,8 @@ func TestRestartChecksOnlyTheChunksAfterTheSnapshot(t *testing.T) {
 				t.Errorf("%s is downloaded, although the snapshot covers it", r.Key)
 			}
 		})))
-		monitor := bucketMonitor{bucket: store, objectLog: objectlog.New(store, objectlog.Options{})}
-		got, err := monitor.firstGapAfter(t.Context(), 0)
+		witness := New(Config{Bucket: store, Log: objectlog.New(store, objectlog.Options{})})
+		got, err := witness.firstGapAfter(t.Context(), 0)
 		testutil.Must(t, err)
 		want := lost
 		if lost <= snapshot {
@@ -50,8 +50,8 @@ func TestRestartFindsAGapDespiteAFailedListing(t *testing.T) {
 	}
 	bucket.Remove(objectlog.ChunkKey(3))
 	store := fault.New(bucket.Store, fault.Once(fault.Ops(objectlog.SnapshotPrefix, "list"), fault.Fail(objectstore.ErrUnavailable)))
-	monitor := bucketMonitor{bucket: store, objectLog: objectlog.New(store, objectlog.Options{})}
-	got, err := monitor.firstGapAfter(t.Context(), 0)
+	witness := New(Config{Bucket: store, Log: objectlog.New(store, objectlog.Options{})})
+	got, err := witness.firstGapAfter(t.Context(), 0)
 	testutil.Must(t, err)
 	testutil.Equal(t, "the first gap", got, 3)
 }

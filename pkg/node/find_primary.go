@@ -22,7 +22,7 @@ func (n *Node) findPrimary(ctx context.Context) {
 			continue
 		}
 		// The Primary may be a member that this node doesn't know yet.
-		seen, joined := n.monitor.Seen()
+		seen, joined := n.witness.Seen()
 		if !joined || int64(seen.Epoch) <= n.ClusterState().Epoch || !n.health.Facts().LeftOut() {
 			continue
 		}

@@ -25,7 +25,7 @@ func TestHandOverFailed(t *testing.T) {
 		for now, want := range map[afterHandOver]pb.StepDownRefusal_Reason{
 			continues: reason, stops: pb.StepDownRefusal_REASON_BUSY, isOver: pb.StepDownRefusal_REASON_NOT_PRIMARY,
 		} {
-			err := n.handOverFailed(4, fmt.Errorf("%w (%w)", cause, context.Canceled), now)
+			err := peerNode{n}.handOverFailed(4, fmt.Errorf("%w (%w)", cause, context.Canceled), now)
 			var refused *peer.StepDownRefused
 			switch definite := errors.As(err, &refused); {
 			case definite != (reason != 0):

@@ -9,23 +9,24 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/internal/health"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/node/resync"
 )
 
-// watchedNode implements health.Node.
-type watchedNode struct {
+// healthSource implements health.Node.
+type healthSource struct {
 	peerNode
 	checkBucket func(context.Context) error // see resync.Release
 }
 
 func newHealth(n *Node) *health.Monitor {
-	checker := sync.OnceValue(n.monitor.newChecker) // it keeps its progress from one check to the next
-	loadable := func(ctx context.Context) error { return n.monitor.loadable(ctx, checker()) }
+	checker := sync.OnceValue(func() *scrub.Checker { return n.repairer.newChecker() }) // it keeps its progress from one check to the next
+	loadable := func(ctx context.Context) error { return n.repairer.loadable(ctx, checker()) }
 	return health.New(health.Config{
-		Node:            watchedNode{peerNode{n}, loadable},
+		Node:            healthSource{peerNode{n}, loadable},
 		ClusterID:       n.o.ClusterID,
 		NodeID:          n.o.NodeID,
 		DataDir:         n.o.DataDir,
@@ -38,7 +39,7 @@ func newHealth(n *Node) *health.Monitor {
 	})
 }
 
-func (w watchedNode) Observe(f *health.Facts) {
+func (w healthSource) Observe(f *health.Facts) {
 	n := w.n
 	f.Failure, f.Expired, f.Certificate = n.fatal(), n.o.Network.CheckExpiry(), n.o.Network.CheckCertificate()
 	f.Starting, f.Addresses = !n.state.started(), n.o.Network.AdvertisePeer
@@ -46,8 +47,8 @@ func (w watchedNode) Observe(f *health.Facts) {
 
 	load := n.meters.loading.Status()
 	f.Tail, f.LoadFailed = n.mvcc.Tail(), n.healer.LoadFailed()
-	f.Loading, f.Loaded, f.LoadIdle = n.loading.Load(), load.Detail, load.Idle
-	if _, mismatch := n.monitor.view(); mismatch != nil {
+	f.Loading, f.Loaded, f.LoadIdle = n.loader.loading.Load(), load.Detail, load.Idle
+	if mismatch := n.witness.Mismatch(); mismatch != nil {
 		f.Mismatch, f.MismatchStops = mismatch.Error(), mismatch.Kind.StopsNode()
 	}
 
@@ -91,9 +92,9 @@ func observeTerm(f *health.Facts, term *primary.Term) {
 	}
 }
 
-func (w watchedNode) Wake() { w.n.state.update(func(*state) {}) }
+func (w healthSource) Wake() { w.n.state.wake() }
 
-func (w watchedNode) Peers() map[string]string {
+func (w healthSource) Peers() map[string]string {
 	cs, peers := w.n.ClusterState(), map[string]string{}
 	for _, m := range cs.Members {
 		if address, ok := peerAddress(cs, m.NodeId); ok && m.NodeId != w.n.o.NodeID {
@@ -103,9 +104,9 @@ func (w watchedNode) Peers() map[string]string {
 	return peers
 }
 
-func (w watchedNode) AwaitWrite() { w.n.mvcc.AwaitWrite() }
+func (w healthSource) AwaitWrite() { w.n.mvcc.AwaitWrite() }
 
-func (w watchedNode) CheckDisk(ctx context.Context) error {
+func (w healthSource) CheckDisk(ctx context.Context) error {
 	err := w.n.mvcc.CheckDisk(ctx)
 	if storeUnusable(err) { // the disk fault has made the store unusable
 		w.n.storeFailed(err)
@@ -116,7 +117,7 @@ func (w watchedNode) CheckDisk(ctx context.Context) error {
 	return err
 }
 
-func (w watchedNode) CheckRelease(ctx context.Context, fit func(nodeID string) bool) error {
+func (w healthSource) CheckRelease(ctx context.Context, fit func(nodeID string) bool) error {
 	return w.n.healer.CheckRelease(ctx, resync.Release{CheckBucket: w.checkBucket, Fit: fit})
 }
 
@@ -153,10 +154,4 @@ func (n *Node) publishHealth(serving context.Context, service *grpchealth.Server
 func (n *Node) recentContact() bool {
 	_, recent := n.health.Contact()
 	return recent
-}
-
-// sinceContact returns the time since an elector last answered a heartbeat, or since the start.
-func (n *Node) sinceContact() time.Duration {
-	since, _ := n.health.Contact()
-	return since
 }

@@ -1,4 +1,4 @@
-package node
+package membership
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 
 // register registers a starting node. If MemberAdd has created a member with this node's peer URLs, the node takes that
 // member's id.
-func (m *members) register(ctx context.Context, self registry.Node) error {
-	reg := m.n.registry
+func (m *Members) register(ctx context.Context, self registry.Node) error {
+	reg := m.cfg.Registry
 	v, err := m.read(ctx, true)
 	switch {
 	case errors.Is(err, registry.ErrNotFound): // no elector has seen a node yet
@@ -35,39 +35,39 @@ func (m *members) register(ctx context.Context, self registry.Node) error {
 	return m.change(ctx, &v, func() error { v.Arrive(self.NodeID); return nil })
 }
 
-// checkRemoved reads the bucket, and makes the node leave the cluster if the node is marked as removed. It returns
-// ErrRemoved if, in addition, the cluster no longer needs the node's disk.
-func (m *members) checkRemoved(ctx context.Context) error {
+// CheckRemoved reads the bucket, and makes the node leave the cluster if the node is marked as removed. It returns
+// registry.ErrMemberRemoved if, in addition, the cluster no longer needs the node's disk.
+func (m *Members) CheckRemoved(ctx context.Context) error {
 	v, err := m.read(ctx, true)
-	if err != nil || !v.Removed(m.n.o.NodeID) {
+	if err != nil || !v.Removed(m.cfg.Self.NodeID) {
 		return err
 	}
 	m.noteRemoved()
-	if v.Released(m.n.o.NodeID) {
-		return ErrRemoved
+	if v.Released(m.cfg.Self.NodeID) {
+		return registry.ErrMemberRemoved
 	}
 	return nil
 }
 
-func (m *members) noteRemoved() {
+func (m *Members) noteRemoved() {
 	select {
 	case m.removed <- struct{}{}:
 	default:
 	}
 }
 
-// awaitRemoval returns ErrRemoved when the node must stop because it was removed, or nil when ctx ends. A voter stays
+// AwaitRemoval returns registry.ErrMemberRemoved when the node must stop because it was removed, or nil when ctx ends. A voter stays
 // until there is a Primary, because the election may need its promise.
-func (m *members) awaitRemoval(ctx context.Context) error {
+func (m *Members) AwaitRemoval(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
 	case <-m.removed:
 	}
 	for {
-		if leader, _ := m.n.state.leader(); leader != nil || errors.Is(m.checkRemoved(ctx), ErrRemoved) {
-			m.n.log.Warn("this member has been removed from the cluster, and stops", "event", logevent.MemberRemoved)
-			return ErrRemoved
+		if m.cfg.Node.ReachesPrimary() || errors.Is(m.CheckRemoved(ctx), registry.ErrMemberRemoved) {
+			m.cfg.Logger.Warn("this member has been removed from the cluster, and stops", "event", logevent.MemberRemoved)
+			return registry.ErrMemberRemoved
 		}
 		if wait.For(ctx, registerRetry) != nil {
 			return nil
