@@ -41,12 +41,12 @@ func (proc *process) chooseAddresses(ctx context.Context) error {
 	return nil
 }
 
-// followAddress returns ErrAddressChanged once two polls in a row have found the same new address,
+// awaitNewAddress returns ErrAddressChanged once two polls in a row have found the same new address,
 // because a network that is being reconfigured passes through others. It returns nil when ctx ends.
 //
 // It also waits until the bucket answers. A restart during an outage of the bucket would block, and a node would stop serving the
 // requests that it still can.
-func (proc *process) followAddress(ctx context.Context) error {
+func (proc *process) awaitNewAddress(ctx context.Context) error {
 	if !proc.GuessesAddress() {
 		return nil
 	}

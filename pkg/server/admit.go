@@ -56,26 +56,20 @@ func (proc *process) admit(ctx context.Context, role presence.Role) error {
 			}
 			err = wait.For(ctx, movePoll)
 		case errors.Is(err, admission.ErrNoCluster):
-			proc.showWaiting(logevent.ClusterAwaited, "waiting for a cluster", err)
+			proc.status.showWaiting(logevent.ClusterAwaited, "waiting for a cluster", err)
 			err = backoff.Wait(ctx)
 		case errors.Is(err, admission.ErrPeersElsewhere):
 			proc.status.set("waiting: " + err.Error())
 			proc.log.Warn("waiting, to avoid starting a second cluster", "event", logevent.PeersElsewhere, "error", err)
 			err = backoff.Wait(ctx)
 		case errors.Is(err, admission.ErrOldNode):
-			proc.showWaiting(logevent.OldNode, "waiting for an old process to stop", err)
+			proc.status.showWaiting(logevent.OldNode, "waiting for an old process to stop", err)
 			err = backoff.Wait(ctx)
 		}
 		if err != nil {
 			return err
 		}
 	}
-}
-
-// showWaiting tells the probes, the service manager and the log why the process waits.
-func (proc *process) showWaiting(event, message string, err error) {
-	proc.status.wait("waiting: " + err.Error())
-	proc.log.Warn(message, "event", event, "error", err)
 }
 
 // decide surveys the bucket and makes one admission decision. Normal startup, --check and the compactor's --once all
@@ -107,7 +101,7 @@ func (proc *process) decide(ctx context.Context, role presence.Role) error {
 	return nil
 }
 
-// survey inspects the bucket. After standing by, the first call reuses the inspection that saw the hand-over. Clients can't write
+// survey inspects the bucket. After standing by, the first call reuses the inspection that saw the cutover finish. Clients can't write
 // until this process has started, and that saves them three round trips.
 func (proc *process) survey(ctx context.Context) *bucket.State {
 	if state := proc.stoodBy.Survey; state != nil {

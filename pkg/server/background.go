@@ -67,7 +67,7 @@ func (b *Background) WhyWaiting() string {
 	if r.Code == node.CodeFollowing || r.Code == node.CodeNoElector {
 		ctx, cancel := context.WithTimeout(context.Background(), diagnosisTimeout)
 		defer cancel()
-		if p, ok := proc.unreachablePrimary(ctx); ok {
+		if p, ok := proc.lookout().unreachablePrimary(ctx); ok {
 			r.Reason = fmt.Sprintf("the Primary %s doesn't answer at %s: if it is running, let the members reach each other, or stop it",
 				p.NodeID, p.PeerAddress())
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
@@ -24,15 +25,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
+// secondCopy runs the copier of a process, which copies the cluster's bucket to the second bucket.
+type secondCopy struct {
+	proc *process
+	dir  string // for temporary files
+}
+
 // newCopier opens the second bucket. The cluster's retention settings also apply to the copy.
-func (proc *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
-	second, err := proc.openSecond(ctx)
+func (s secondCopy) newCopier(ctx context.Context, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
+	proc := s.proc
+	second, err := s.openBucket(ctx)
 	if err != nil {
 		return nil, err
 	}
 	second = proc.usage.Wrap(proc.hazards.Wrap(second, usage.Second), usage.Second)
 	log := proc.log.Named("backup")
-	rules := proc.compactorOptions(dir)
+	rules := proc.compactorOptions(s.dir)
 	rules.Store, rules.Logger = keyring.WithKeysOf(proc.store, second), log
 	rules.Handoff = new(snapshot.Handoff)
 	var every time.Duration
@@ -49,7 +57,7 @@ func (proc *process) newCopier(ctx context.Context, dir string, report bool, met
 		name = "" // an unnamed copier takes no turn, so other copiers don't wait for a process that is about to exit
 	}
 	return backup.New(backup.Options{
-		Source: proc.store, Copy: second, ClusterID: proc.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
+		Source: proc.store, Copy: second, ClusterID: proc.Cluster.ClusterID, Report: report, Dir: s.dir, Logger: log, Metrics: metrics,
 		Tidy: compactor.New(rules).Tidy, Retention: (&retention{proc: proc}).ofCopy, Name: name, Every: every,
 		Hazards: proc.hazards.Check, Compacted: &proc.handoff, Tidied: rules.Handoff,
 	}), nil
@@ -65,7 +73,8 @@ func (r *retention) ofCopy(ctx context.Context) backup.Retention {
 	return backup.Retention{Period: o.CheckpointEvery(), Newest: o.Keep}
 }
 
-func (proc *process) openSecond(ctx context.Context) (objectstore.Store, error) {
+func (s secondCopy) openBucket(ctx context.Context) (objectstore.Store, error) {
+	proc := s.proc
 	if proc.options.SecondStore != nil {
 		return proc.options.SecondStore, nil
 	}
@@ -84,9 +93,10 @@ func (proc *process) openSecond(ctx context.Context) (objectstore.Store, error) 
 // reopenEvery is the pause after the second bucket could not be opened.
 const reopenEvery = 15 * time.Second
 
-// keepCopy runs a copier alongside a compactor until ctx is done, if there is a second bucket. The copier's failures
+// keep runs a copier alongside a compactor until ctx is done, if there is a second bucket. The copier's failures
 // never stop the process.
-func (proc *process) keepCopy(ctx context.Context, dir string) error {
+func (s secondCopy) keep(ctx context.Context) error {
+	proc := s.proc
 	if proc.Cluster.Backup.Bucket == "" {
 		return nil
 	}
@@ -94,7 +104,7 @@ func (proc *process) keepCopy(ctx context.Context, dir string) error {
 	defer stop()
 	metrics := backup.NewMetrics(proc.metrics) // the lag metric starts growing now, even if the bucket can't be opened
 	for logged := ""; ; {
-		c, err := proc.newCopier(ctx, dir, true, metrics)
+		c, err := s.newCopier(ctx, true, metrics)
 		if err == nil {
 			c.Run(ctx)
 			return nil
@@ -109,12 +119,12 @@ func (proc *process) keepCopy(ctx context.Context, dir string) error {
 	}
 }
 
-// copyOnce makes one pass of a copier, if there is a second bucket.
-func (proc *process) copyOnce(ctx context.Context, dir string, report bool) (backup.Result, error) {
-	if proc.Cluster.Backup.Bucket == "" {
+// once makes one pass of a copier, if there is a second bucket.
+func (s secondCopy) once(ctx context.Context, report bool) (backup.Result, error) {
+	if s.proc.Cluster.Backup.Bucket == "" {
 		return backup.Result{}, nil
 	}
-	c, err := proc.newCopier(ctx, dir, report, nil)
+	c, err := s.newCopier(ctx, report, nil)
 	if err != nil {
 		return backup.Result{}, err
 	}
@@ -153,7 +163,7 @@ func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.R
 		return backup.Result{}, err
 	}
 	proc.scheduled = true
-	return proc.copyOnce(ctx, dir, report)
+	return secondCopy{proc, dir}.once(ctx, report)
 }
 
 // RunCopier maintains the copy in the second bucket and serves the health port until ctx is done. Unless report is set,
@@ -163,7 +173,7 @@ func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
-	c, err := proc.newCopier(ctx, dir, report, backup.NewMetrics(proc.metrics))
+	c, err := secondCopy{proc, dir}.newCopier(ctx, report, backup.NewMetrics(proc.metrics))
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
@@ -174,7 +184,7 @@ func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { c.Run(ctx); return nil })
 	g.Go(func() error { return proc.notifyManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
-	g.Go(func() error { return health.serve(ctx, proc.copierHealth(c)) })
+	g.Go(func() error { return health.serve(ctx, copierHealth(proc.metrics, c)) })
 	return g.Wait()
 }
 
@@ -186,8 +196,8 @@ func copierLine(c *backup.Copier) string {
 }
 
 // copierHealth serves the copier's health port. It is ready unless its last pass failed.
-func (proc *process) copierHealth(c *backup.Copier) http.Handler {
-	return proc.upkeepHealth(func() map[string]any {
+func copierHealth(metrics *prometheus.Registry, c *backup.Copier) http.Handler {
+	return upkeepHealth(metrics, func() map[string]any {
 		code, reason := "ok", ""
 		if err := c.Err(); err != nil {
 			code, reason = "pass_failed", objectstore.Message(err)

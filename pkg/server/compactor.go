@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
@@ -46,13 +47,13 @@ func runCompactor(ctx context.Context, o Options, dir string) error {
 	c := proc.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
 	defer proc.settings.withdrawReport(ctx)
-	g.Go(func() error { return proc.settings.follow(ctx, nil) })
+	g.Go(func() error { return proc.settings.run(ctx, nil) })
 	g.Go(func() error { return proc.watchForDefects(ctx) })
-	g.Go(func() error { return proc.followKeys(ctx) })
+	g.Go(func() error { return proc.trackKeys(ctx) })
 	g.Go(func() error { return c.Run(ctx, o.Interval) })
-	g.Go(func() error { return proc.keepCopy(ctx, dir) })
+	g.Go(func() error { return secondCopy{proc, dir}.keep(ctx) })
 	g.Go(func() error { return proc.notifyManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
-	g.Go(func() error { return health.serve(ctx, proc.compactorHealth(c)) })
+	g.Go(func() error { return health.serve(ctx, compactorHealth(proc.metrics, c)) })
 	return g.Wait()
 }
 
@@ -92,7 +93,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if report.Outcome == compactor.NoCluster {
 		return report, err
 	}
-	_, copyErr := proc.copyOnce(ctx, dir, true)
+	_, copyErr := secondCopy{proc, dir}.once(ctx, true)
 	return report, errors.Join(err, copyErr)
 }
 
@@ -113,7 +114,7 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 }
 
 // compactInNode runs a compactor in a node's process until ctx is done. If the compactor fails, the node continues.
-func (proc *process) compactInNode(ctx context.Context, n *node.Node) error {
+func (proc *nodeProcess) compactInNode(ctx context.Context, n *node.Node) error {
 	o := proc.compactorOptions(proc.DataDir) // the node has already registered the snapshot and log metrics
 	o.Logger, o.Metrics, o.Node = proc.log.Named("compactor"), compactor.NewMetrics(proc.metrics), n
 	_ = compactor.New(adjusted(o, proc.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // Run has logged the failure
@@ -163,8 +164,8 @@ func compactorLine(c *compactor.Compactor) string {
 }
 
 // compactorHealth serves the compactor's health port. It is ready unless its last pass failed.
-func (proc *process) compactorHealth(c *compactor.Compactor) http.Handler {
-	return proc.upkeepHealth(func() map[string]any {
+func compactorHealth(metrics *prometheus.Registry, c *compactor.Compactor) http.Handler {
+	return upkeepHealth(metrics, func() map[string]any {
 		state := map[string]any{"code": "ok", "reason": ""}
 		if last := c.Last(); last != nil {
 			state["last_pass"], state["last_pass_at"] = last.Report, last.At

@@ -80,5 +80,5 @@ func (s *settingsSync) reportDefect(ctx context.Context, d objectstore.Defect) {
 	unlock := s.lock()
 	s.self.Defect = d
 	unlock()
-	_, _ = s.sync(ctx, nil) // after a failure, follow stores the report later
+	_, _ = s.sync(ctx, nil) // after a failure, run stores the report later
 }

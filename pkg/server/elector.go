@@ -23,6 +23,13 @@ var electionPolicy = identity.Policy{
 	pb.Election_ListMembers_FullMethodName: {identity.RolePeer, identity.RoleElector, identity.RoleAdmin},
 }
 
+// electorServer is an elector with its election port and its readiness, in a process of its own or in a node's.
+type electorServer struct {
+	*elector.Elector
+	proc  *process
+	reach *instrumented.Availability // the bucket's availability, judged only by the elector's requests
+}
+
 // RunElector runs an elector and its health port until ctx is done or a fatal error occurs.
 func RunElector(ctx context.Context, o Options) error {
 	for {
@@ -44,7 +51,7 @@ func runElector(ctx context.Context, o Options) error {
 		return err
 	}
 	defer proc.leave(ctx)
-	var e *elector.Elector
+	var e *electorServer
 	err = proc.startOrStandBy(ctx, presence.Elector, func() (err error) {
 		e, err = proc.openElector(ctx)
 		return err
@@ -54,26 +61,26 @@ func runElector(ctx context.Context, o Options) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	if o.Started != nil {
-		o.Started(nil, e)
+		o.Started(nil, e.Elector)
 	}
-	g.Go(func() error { return proc.serveElector(ctx, e) })
+	g.Go(func() error { return e.serve(ctx) })
 	defer proc.settings.withdrawReport(ctx)
-	g.Go(func() error { return proc.settings.follow(ctx, nil) })
+	g.Go(func() error { return proc.settings.run(ctx, nil) })
 	g.Go(func() error { return proc.watchForDefects(ctx) })
-	g.Go(func() error { return proc.followAddress(ctx) })
-	g.Go(func() error { return proc.followKeys(ctx) })
+	g.Go(func() error { return proc.awaitNewAddress(ctx) })
+	g.Go(func() error { return proc.trackKeys(ctx) })
 	g.Go(func() error { return proc.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
-		return proc.notifyManager(ctx, func() (bool, string) { r := proc.electorReadiness(e); return r.OK, r.Line() })
+		return proc.notifyManager(ctx, func() (bool, string) { r := e.readiness(); return r.OK, r.Line() })
 	})
-	health, closePage := proc.withStatusPage(proc.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
+	health, closePage := proc.withStatusPage(e.health(), config.ElectorProgram, e.ClusterState, e.Status)
 	defer closePage()
 	g.Go(func() error { return port.serve(ctx, health) })
 	return g.Wait()
 }
 
 // openElector is the part of a separate elector's start that may wait for the bucket.
-func (proc *process) openElector(ctx context.Context) (*elector.Elector, error) {
+func (proc *process) openElector(ctx context.Context) (*electorServer, error) {
 	if err := proc.join(ctx, identity.RoleElector); err != nil {
 		return nil, err
 	}
@@ -89,9 +96,8 @@ func (proc *process) openElector(ctx context.Context) (*elector.Elector, error) 
 }
 
 // newElector creates an elector. The argument own is the node in the same process, or nil for a standalone elector.
-func (proc *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
+func (proc *process) newElector(leaderID string, own pb.PeerServer) (*electorServer, error) {
 	c, measures := proc.settings.cluster(), instrumented.NewMetrics(nil)
-	proc.electorReach = &measures.Reach
 	o := elector.Options{
 		Store: instrumented.Wrap(proc.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
 		OwnNode: own, AdvertiseAddr: proc.AdvertiseElection, Quorum: c.Replication.Quorum,
@@ -102,19 +108,23 @@ func (proc *process) newElector(leaderID string, own pb.PeerServer) (*elector.El
 	if proc.usesTCP() {
 		o.ElectorCredentials = proc.source.ClientCredentials(identity.ExpectElector(c.ClusterID))
 	}
-	return elector.New(adjusted(o, proc.options.Adjust.Elector))
+	e, err := elector.New(adjusted(o, proc.options.Adjust.Elector))
+	if err != nil {
+		return nil, err
+	}
+	return &electorServer{Elector: e, proc: proc, reach: &measures.Reach}, nil
 }
 
-// serveElector runs the elector and its election port.
-func (proc *process) serveElector(ctx context.Context, e *elector.Elector) error {
-	if proc.BindElection == "" { // without an election port, the node's peer port serves the election API
+// serve runs the elector and its election port.
+func (e *electorServer) serve(ctx context.Context) error {
+	if e.proc.BindElection == "" { // without an election port, the node's peer port serves the election API
 		return e.Run(ctx)
 	}
-	opts, err := proc.serverOptions(identity.PeerPort, electionPolicy)
+	opts, err := e.proc.serverOptions(identity.PeerPort, electionPolicy)
 	if err != nil {
 		return err
 	}
-	ls, err := listen(port{"NETSY_BIND_ELECTION", proc.BindElection})
+	ls, err := listen(port{"NETSY_BIND_ELECTION", e.proc.BindElection})
 	if err != nil {
 		return err
 	}
@@ -136,22 +146,22 @@ func (proc *process) serveElector(ctx context.Context, e *elector.Elector) error
 	return g.Wait()
 }
 
-func (proc *process) electorHealth(e *elector.Elector) http.Handler {
+func (e *electorServer) health() http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool, r electorReadiness) {
 		r.OK = ok
 		writeHealth(w, ok, struct {
 			NodeID string `json:"node_id"`
 			electorReadiness
-		}{proc.NodeID, r})
+		}{e.proc.NodeID, r})
 	}
 	// A restart fixes none of an elector's problems, so it is always live.
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, proc.electorReadiness(e)) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, e.readiness()) })
 	// A waiting elector counts as ready.
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		r := proc.electorReadiness(e)
+		r := e.readiness()
 		answer(w, r.OK, r)
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(proc.metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(e.proc.metrics, promhttp.HandlerOpts{}))
 	return mux
 }

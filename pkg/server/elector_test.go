@@ -32,8 +32,8 @@ func TestElectorReadiness(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &process{Process: &config.Process{NodeID: "e"}, metrics: prometheus.NewRegistry(), electorReach: &instrumented.Availability{}}
-		h := d.electorHealth(e)
+		d := &process{Process: &config.Process{NodeID: "e"}, metrics: prometheus.NewRegistry()}
+		h := (&electorServer{Elector: e, proc: d, reach: &instrumented.Availability{}}).health()
 		expect := func(path string, code int, says string) {
 			t.Helper()
 			w := httptest.NewRecorder()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/bucket/bootstrap"
-	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
@@ -60,13 +59,13 @@ func classifyElector(isLeader bool, held error, unavailable instrumented.Outage)
 	return r
 }
 
-func (proc *process) electorReadiness(e *elector.Elector) electorReadiness {
-	if proc.source != nil {
-		if err := proc.source.CheckExpiry(); err != nil {
+func (e *electorServer) readiness() electorReadiness {
+	if e.proc.source != nil {
+		if err := e.proc.source.CheckExpiry(); err != nil {
 			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), IsLeader: e.IsLeader()}
 		}
 	}
-	r := classifyElector(e.IsLeader(), e.Blocked(), proc.electorReach.Away())
-	r.Reason = advice.Fixed(proc.ClusterFlags()...).Relayed(r.Reason)
+	r := classifyElector(e.IsLeader(), e.Blocked(), e.reach.Away())
+	r.Reason = advice.Fixed(e.proc.ClusterFlags()...).Relayed(r.Reason)
 	return r
 }

@@ -31,7 +31,7 @@ func (proc *process) openKeys(ctx context.Context, role presence.Role) error {
 	}
 	o := keyring.Options{
 		Store: proc.store, Master: master, Role: role, Name: proc.compactorID(), Dir: proc.DataDir, Logger: proc.log.Named("keyring"),
-		Waiting: proc.setKeyWait, WithoutNodes: proc.options.followsEtcd,
+		Waiting: proc.status.setKeyWait, WithoutNodes: proc.options.followsEtcd,
 	}
 	if master != nil {
 		o.Metrics = keyring.NewMetrics(proc.metrics)
@@ -95,17 +95,8 @@ func (proc *process) masterKey() (keyring.Master, error) {
 	return master, err
 }
 
-// setKeyWait records why startup is waiting for the master key. A nil cause clears the reason.
-func (proc *process) setKeyWait(cause error) {
-	if cause == nil {
-		proc.status.waitingFor.Store(nil)
-		return
-	}
-	proc.status.wait("waiting for the master key: " + cause.Error())
-}
-
-// followKeys tracks changes to the keyring until ctx is done or the process's master key is retired.
-func (proc *process) followKeys(ctx context.Context) error {
+// trackKeys tracks changes to the keyring until ctx is done or the process's master key is retired.
+func (proc *process) trackKeys(ctx context.Context) error {
 	if proc.decision.WithoutKey {
 		return proc.awaitKeyring(ctx)
 	}

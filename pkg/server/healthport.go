@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 )
@@ -97,7 +98,7 @@ func (proc *process) startingHealth() http.Handler {
 
 // upkeepHealth serves the health port of a compactor, copier or follower. A restart fixes none of
 // their problems, so they are always live. readiness returns the body of /readyz, without "ok".
-func (proc *process) upkeepHealth(readiness func() map[string]any) http.Handler {
+func upkeepHealth(metrics *prometheus.Registry, readiness func() map[string]any) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
@@ -108,7 +109,7 @@ func (proc *process) upkeepHealth(readiness func() map[string]any) http.Handler 
 		state["ok"] = ok
 		writeHealth(w, ok, state)
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(proc.metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	return mux
 }
 

@@ -68,7 +68,7 @@ func TestListenersKeyThatCantBeUsedIsReported(t *testing.T) {
 	testutil.Must(t, err)
 	namesKey := func() bool {
 		_ = d.listeners.tls.CheckHost("localhost") // reads the files again
-		return strings.Contains(fmt.Sprint(d.checkCertificate()), files.Key)
+		return strings.Contains(fmt.Sprint((&nodeProcess{process: d}).checkCertificate()), files.Key)
 	}
 	testutil.Must(t, os.Rename(files.Key, files.Key+".away"))
 	testutil.Equal(t, "whether the missing key is named", namesKey(), true)

@@ -89,3 +89,18 @@ func (s *processStatus) logNotifyError(err error) {
 		s.log.Debug("can't notify the service manager", "error", err)
 	}
 }
+
+// showWaiting tells the probes, the service manager and the log why the process waits.
+func (s *processStatus) showWaiting(event, message string, err error) {
+	s.wait("waiting: " + err.Error())
+	s.log.Warn(message, "event", event, "error", err)
+}
+
+// setKeyWait records why startup is waiting for the master key. A nil cause clears the reason.
+func (s *processStatus) setKeyWait(cause error) {
+	if cause == nil {
+		s.waitingFor.Store(nil)
+		return
+	}
+	s.wait("waiting for the master key: " + cause.Error())
+}

@@ -27,7 +27,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/migrate/standing"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -45,6 +44,9 @@ import (
 // Before that decision the process writes nothing, so a wrong bucket or key harms no cluster. If a cutover is ahead, a node or an
 // elector stands by, and repeats its start afterwards. join publishes the process's certificate. Only then does the server run, with
 // one goroutine for each duty, such as tracking the keyring, the certificates and the recorded settings.
+//
+// What only one kind of server needs is in a type of its own, which this type doesn't know: nodeProcess, electorServer,
+// secondCopy and standbyServer.
 //
 // A process is used for one start. A server that starts again, for example with a new address, gets a new one.
 type process struct {
@@ -66,11 +68,6 @@ type process struct {
 	status    *processStatus
 	settings  *settingsSync
 	listeners *listenerSet // nil in a server that only uses object storage
-
-	addressChanged chan struct{}    // closed to stop the node at once, without a hand-over; see ErrAddressChanged
-	elector        *elector.Elector // the elector in a node's process, or nil
-
-	electorReach *instrumented.Availability // the bucket's availability, judged by the elector's requests
 
 	reporter *standby.Reporter // nil unless the process stands by, or has stood by
 	stoodBy  standing.Result
@@ -94,7 +91,6 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	proc.addressChanged = make(chan struct{})
 	proc.tls = identity.NewMetrics(proc.metrics)
 	proc.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	proc.metrics.MustRegister(proc.rpcs)
@@ -222,7 +218,7 @@ func (proc *process) watchCertificates(ctx context.Context, known func() *pb.Clu
 		listeners.Go(func() { proc.listeners.tls.Watch(ctx, certificatesEvery) })
 	}
 	if proc.member != nil {
-		return proc.followTrust(ctx, known)
+		return proc.trackTrust(ctx, known)
 	}
 	if proc.usesTCP() {
 		proc.source.Watch(ctx, certificatesEvery)

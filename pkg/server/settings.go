@@ -170,9 +170,9 @@ func (s *settingsSync) allNodesReport(ctx context.Context, doc *settings.Documen
 	return err == nil && !slices.ContainsFunc(nodes, silent), err
 }
 
-// follow keeps the process's report and settings current until ctx is done. n is nil unless
+// run keeps the process's report and settings current until ctx is done. n is nil unless
 // the process is a node.
-func (s *settingsSync) follow(ctx context.Context, n *node.Node) error {
+func (s *settingsSync) run(ctx context.Context, n *node.Node) error {
 	duties := primaryDuties{node: n}
 	jobs := s.newJobMetrics(n)
 	timer := time.NewTimer(0)

@@ -25,7 +25,7 @@ import (
 )
 
 // startOrStandBy calls start. If that finds a cutover ahead, the node or elector stands by, and calls
-// start again after the hand-over.
+// start again once the cutover has handed etcd's history over.
 func (proc *process) startOrStandBy(ctx context.Context, role presence.Role, start func() error) (err error) {
 	if err := start(); !errors.Is(err, admission.ErrCutoverPending) {
 		return err
@@ -64,14 +64,14 @@ func (proc *process) disk() standing.Disk {
 }
 
 // reportServing tells a cutover that may be waiting when the node is ready.
-func (proc *process) reportServing(ctx context.Context, ready func() bool) {
+func (proc *nodeProcess) reportServing(ctx context.Context, ready func() bool) {
 	reporter := proc.reporter
 	if reporter == nil {
 		beganByCutover := proc.decision.Cutover.State == registry.CutoverDone
 		if !beganByCutover || !standing.IsAwaited(ctx, proc.store, proc.NodeID) {
 			return
 		}
-		reporter = standby.StartReporter(ctx, proc.store, standbyServer{proc, presence.Node}.report(standby.Starting), proc.log)
+		reporter = standby.StartReporter(ctx, proc.store, standbyServer{proc.process, presence.Node}.report(standby.Starting), proc.log)
 		defer reporter.Close(nil)
 	}
 	standing.ReportServing(ctx, reporter, ready)
@@ -163,7 +163,7 @@ func (s standbyServer) keysToWrite() []string {
 
 func (s standbyServer) elects() bool { return s.role == presence.Elector || s.WithElector }
 
-// portsToOpen returns the sockets that the start opens after the hand-over.
+// portsToOpen returns the sockets that the start opens after the cutover.
 func (s standbyServer) portsToOpen() (ports []standing.Port) {
 	add := func(opens bool, p port) {
 		if opens && p.addr != "" {

@@ -111,9 +111,9 @@ func (proc *process) awaitStorage(ctx context.Context, fn func() error) error {
 	}
 }
 
-// followTrust tracks the bucket's certificates until ctx is done or this process's certificate is no longer accepted.
+// trackTrust tracks the bucket's certificates until ctx is done or this process's certificate is no longer accepted.
 // The service manager must not restart a revoked process, because each start publishes a new certificate.
-func (proc *process) followTrust(ctx context.Context, known func() *pb.ClusterState) error {
+func (proc *process) trackTrust(ctx context.Context, known func() *pb.ClusterState) error {
 	var sweeping sync.WaitGroup
 	defer sweeping.Wait()
 	ctx, cancel := context.WithCancel(ctx)

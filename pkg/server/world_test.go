@@ -99,7 +99,7 @@ func (w *world) run(t *testing.T, i int) *running {
 	}
 	r := &running{d: d, store: fault.New(d.store), world: w}
 	d.store = r.store
-	if r.node, err = d.newNode(ctx, nil); err != nil {
+	if r.node, err = (&nodeProcess{process: d}).newNode(ctx, nil); err != nil {
 		t.Fatal(err)
 	}
 	g, ctx := errgroup.WithContext(ctx)
@@ -108,7 +108,7 @@ func (w *world) run(t *testing.T, i int) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.Go(func() error { return d.serveElector(ctx, e) })
+	g.Go(func() error { return e.serve(ctx) })
 	t.Cleanup(func() {
 		cancel()
 		if err := g.Wait(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
@@ -91,7 +92,7 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		_, line := followerState(f.Report())
 		return true, line
 	}
-	handler := proc.followerHealth(f)
+	handler := followerHealth(proc.metrics, f)
 	if proc.StatusPage == "true" {
 		page := statuspage.NewFollower(statuspage.Options{
 			Store: proc.store, Role: "the follower", Name: proc.compactorID(), Logger: proc.log.Named("statuspage"),
@@ -101,7 +102,7 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return f.Run(ctx) })
-	g.Go(func() error { return proc.followKeys(ctx) })
+	g.Go(func() error { return proc.trackKeys(ctx) })
 	g.Go(func() error { return proc.notifyManager(ctx, poll) })
 	g.Go(func() error { return health.serve(ctx, handler) })
 	return g.Wait()
@@ -150,8 +151,8 @@ func followerState(r etcdfollower.Report) (code, line string) {
 }
 
 // followerHealth serves the follower's health port. It is ready while the bucket keeps up.
-func (proc *process) followerHealth(f *follow.Follower) http.Handler {
-	return proc.upkeepHealth(func() map[string]any {
+func followerHealth(metrics *prometheus.Registry, f *follow.Follower) http.Handler {
+	return upkeepHealth(metrics, func() map[string]any {
 		r := f.Report()
 		code, line := followerState(r)
 		return map[string]any{"code": code, "reason": line, "revision": r.Revision}

@@ -16,7 +16,7 @@ import (
 )
 
 // addPorts adds the sockets, their TLS configuration and their access policies to a node's options.
-func (proc *process) addPorts(o *node.Options) error {
+func (proc *nodeProcess) addPorts(o *node.Options) error {
 	if err := proc.source.UseRevocationList(proc.Listeners.CRLFile); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (proc *process) opensPorts() bool {
 }
 
 // openPorts opens the node's ports that aren't open yet.
-func (proc *process) openPorts() (client, peer net.Listener, err error) {
+func (proc *nodeProcess) openPorts() (client, peer net.Listener, err error) {
 	peer, err = port{"NETSY_BIND_PEER", proc.BindPeer}.openUnless(proc.options.Sockets.Peer)
 	if err != nil {
 		return nil, nil, err
@@ -66,7 +66,7 @@ func (proc *process) openPorts() (client, peer net.Listener, err error) {
 
 // peerPolicy returns the access policy of the peer port. If the node has no election port or no client port, the peer
 // port also serves electors or netsyctl, respectively.
-func (proc *process) peerPolicy() identity.Policy {
+func (proc *nodeProcess) peerPolicy() identity.Policy {
 	policy := maps.Clone(peer.Policy)
 	if proc.BindElection == "" {
 		maps.Copy(policy, electionPolicy)
@@ -80,7 +80,7 @@ func (proc *process) peerPolicy() identity.Policy {
 }
 
 // peerServices adds to the peer port the services that have no port of their own.
-func (proc *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
+func (proc *nodeProcess) peerServices(s *grpc.Server, api *etcdapi.Server) {
 	if proc.BindClient == "" {
 		api.Register(s)
 	}
@@ -90,7 +90,7 @@ func (proc *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
 }
 
 // checkCertificate returns a problem with the node's TLS files that doesn't keep it from serving yet.
-func (proc *process) checkCertificate() error {
+func (proc *nodeProcess) checkCertificate() error {
 	refused := proc.source.RefusedReload()
 	if refused == nil && proc.listeners.tls != nil {
 		refused = proc.listeners.tls.RefusedReload()
