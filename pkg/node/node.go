@@ -152,7 +152,7 @@ func New(ctx context.Context, o Options) (_ *Node, err error) {
 	})
 	peers := peerapi.New(peerNode{n}, n.o.Settings().HeartbeatInterval)
 	peers.Details = n.addActivity
-	n.peers = copyServer{peers, n}
+	n.peers = healerServer{peers, n}
 	n.registerMetrics()
 	n.registerEtcdMetrics()
 	n.activity.clients.Register(n.o.Metrics)

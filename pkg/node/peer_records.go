@@ -63,14 +63,14 @@ func (p peerNode) CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsS
 	return stream.Send(msg)
 }
 
-// copyServer extends GetNodeState with the checksums and the copy of cluster.json that other nodes' healers request.
-type copyServer struct {
+// healerServer extends GetNodeState with the checksums and the cluster.json that other nodes' healers request.
+type healerServer struct {
 	pb.PeerServer
 	n *Node
 }
 
 // GetNodeState reads the state last, because the node may begin to stop while it computes a checksum.
-func (s copyServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRequest) (*pb.NodeState, error) {
+func (s healerServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRequest) (*pb.NodeState, error) {
 	var summed *pb.Copy
 	var cluster []byte
 	if request.GetSumAt() != nil {

@@ -43,7 +43,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		if err != nil {
 			return nil, err
 		}
-		return m.follow(data), nil
+		return m.trackProgress(data), nil
 	case *pb.WatchResponse:
 		if n := largeWatch(m); n > 0 {
 			return watchPieces(m, n)

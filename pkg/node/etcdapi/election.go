@@ -112,10 +112,10 @@ func (s *electionServer) Observe(req *lockpb.LeaderRequest, stream grpc.ServerSt
 		}
 		next := &pb.WatchCreateRequest{Key: first.Key, RangeEnd: first.RangeEnd, StartRevision: resp.Header.Revision + 1}
 		if len(resp.Kvs) == 0 { // wait for a leader
-			err = s.follow(ctx, next, func(*pb.ResponseHeader, *mvccpb.Event) (bool, error) { return false, nil })
+			err = s.eachEvent(ctx, next, func(*pb.ResponseHeader, *mvccpb.Event) (bool, error) { return false, nil })
 		} else if err = send(resp.Header, resp.Kvs[0]); err == nil { // follow the leader's key until it is deleted
 			next.Key, next.RangeEnd = resp.Kvs[0].Key, nil
-			err = s.follow(ctx, next, func(h *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
+			err = s.eachEvent(ctx, next, func(h *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
 				if e.Type == mvccpb.DELETE {
 					return false, nil
 				}

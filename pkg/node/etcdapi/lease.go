@@ -27,7 +27,7 @@ func (s *leaseServer) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest)
 	}
 	type grant struct{ id, ttl int64 }
 	g, err := s.onPrimary(ctx, func(ctx context.Context, p Primary) (g grant, err error) {
-		g.id, g.ttl, err = p.LeaseGrant(ctx, req.TTL)
+		g.id, g.ttl, err = p.GrantUnstoredLease(ctx, req.TTL)
 		return g, err
 	})
 	if err != nil {

@@ -57,7 +57,7 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 		if err != nil || len(resp.Kvs) == 0 {
 			return err
 		}
-		err = s.follow(ctx, &pb.WatchCreateRequest{Key: resp.Kvs[0].Key, StartRevision: resp.Header.Revision + 1}, func(_ *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
+		err = s.eachEvent(ctx, &pb.WatchCreateRequest{Key: resp.Kvs[0].Key, StartRevision: resp.Header.Revision + 1}, func(_ *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
 			return e.Type != mvccpb.DELETE, nil
 		})
 		if err != nil {
@@ -66,9 +66,9 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 	}
 }
 
-// follow calls f with each event of a watch until f returns false. It also returns nil if the watch is compacted, and
+// eachEvent calls f with each event of a watch until f returns false. It also returns nil if the watch is compacted, and
 // the caller must then read again. It returns an error if the watch is refused.
-func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(*pb.ResponseHeader, *mvccpb.Event) (more bool, err error)) error {
+func (s *Server) eachEvent(ctx context.Context, req *pb.WatchCreateRequest, f func(*pb.ResponseHeader, *mvccpb.Event) (more bool, err error)) error {
 	stream, watched := s.o.Backend.Hub().NewStream(), s.watch.watchedBy(ctx)
 	defer stream.Close()
 	if err := stream.CreateFor(ctx, watched.holder(ctx), req); err != nil {

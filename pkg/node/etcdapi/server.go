@@ -39,8 +39,8 @@ type Primary interface {
 
 // Leases is the Primary's lease API.
 type Leases interface {
-	// LeaseGrant creates a lease that is not stored, and so can't be renewed.
-	LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error)
+	// GrantUnstoredLease creates a lease that is not stored, and so can't be renewed.
+	GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted int64, err error)
 	GrantLease(context.Context, *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error)
 	RevokeLease(context.Context, *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error)
 	KeepLease(context.Context, *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error)
@@ -123,7 +123,17 @@ type Options struct {
 	RequestTimeout time.Duration
 }
 
-// Server implements etcd's services.
+// Server implements etcd's services. It keeps no data, and doesn't know whether its node is the Primary.
+//
+// Every RPC has a row in the table of services.go. A call first passes admit, which applies etcd's Auth, and then reaches
+// its service's handler, such as kvServer, which validates the request as etcd would.
+//
+// A request that needs the Primary goes through onPrimary, which asks the Backend for one and waits a while if there is
+// none. The Primary is the node's own term, or a proxy that forwards to another node. A linearizable read takes only a
+// snapshot from it, and reads that locally. Watches use the node's own hub.
+//
+// A large response first waits for its share of the budget, which DESIGN.md describes. On the way out, errors are
+// translated into etcd's, by which clients decide whether they may retry.
 type Server struct {
 	o        Options
 	metrics  *metrics

@@ -176,8 +176,8 @@ func markStep(size int) int { return max(frameBytes/2, size/maxMarks) }
 // turnsToMark returns how many turns a stream may need to reach its next mark, which is up to two steps away.
 func turnsToMark(step int64) int64 { return (smallAnswer + 2*step + turnBytes - 1) / turnBytes }
 
-// follow makes the buffers of m's encoding report their progress.
-func (m *watchMessage) follow(data mem.BufferSlice) mem.BufferSlice {
+// trackProgress makes the buffers of m's encoding report their progress.
+func (m *watchMessage) trackProgress(data mem.BufferSlice) mem.BufferSlice {
 	step := markStep(data.Len())
 	m.sender.step.Store(int64(step))
 	return marked(data, step, func(int64) { m.sender.moved() }, func() { close(m.written) })

@@ -154,7 +154,7 @@ func TestMarksOfALargeMessageAreFew(t *testing.T) {
 	block := mem.SliceBuffer(make([]byte, 1<<20))
 	allocations := func(blocks int) float64 {
 		data := slices.Repeat(mem.BufferSlice{block}, blocks)
-		return testing.AllocsPerRun(1, func() { (&watchMessage{sender: &watchSender{}}).follow(data) })
+		return testing.AllocsPerRun(1, func() { (&watchMessage{sender: &watchSender{}}).trackProgress(data) })
 	}
 	if small, large := allocations(1), allocations(48); large > 2*small {
 		t.Errorf("a stream allocates %v objects for 48 MiB, and %v for 1 MiB", large, small)

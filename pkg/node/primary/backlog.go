@@ -57,8 +57,8 @@ func (c *committer) backlogCost() int64 {
 }
 
 // revisionsLeft returns how many more revisions puts may take before the object log must advance.
-func (c *committer) revisionsLeft() record.Revision {
-	return max(c.ledger.logged+registry.MostAheadByQuorum, c.ledger.reserved) - spareRevisions - c.ledger.assigned
+func (l *ledger) revisionsLeft() record.Revision {
+	return max(l.logged+registry.MostAheadByQuorum, l.reserved) - spareRevisions - l.assigned
 }
 
 // evict drops the records of the released batch b from memory if the backlog is long. It merges evicted neighbours
@@ -139,7 +139,7 @@ type backlogState struct {
 
 // noteUnflushed publishes the state of the backlog.
 func (c *committer) noteUnflushed() {
-	c.term.space.full.Store(c.revisionsLeft() <= 0)
+	c.term.space.full.Store(c.ledger.revisionsLeft() <= 0)
 	if len(c.unlogged) == 0 {
 		c.term.space.backlog.Store(nil)
 		return
@@ -150,8 +150,8 @@ func (c *committer) noteUnflushed() {
 		since:         c.unlogged[0].taken,
 		loggedAt:      c.loggedAt,
 		pace:          c.pace(),
-		revisionsLeft: int64(c.revisionsLeft()),
-		byQuorum:      c.mode().counts() && c.lossWindow() == 0,
+		revisionsLeft: int64(c.ledger.revisionsLeft()),
+		byQuorum:      c.mode().counts() && c.ledger.lossWindow() == 0,
 	})
 }
 

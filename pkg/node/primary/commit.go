@@ -29,9 +29,20 @@ const (
 // committer makes batches durable, publishes them in order once they are committed, and answers their proposals. One
 // goroutine owns all its fields. Slow work runs in jobs, which return their results as functions for that goroutine to
 // run. At most one job of each kind runs, apart from probes that a swap has used (see swapWindow.use).
+//
+// A batch goes three ways at once: to the replicas (take), to the local disk (storeNext), and to the object log
+// (logNext), which may wait for more batches while acks commit. The ledger notes how far each way has come, and
+// ledger.commit alone says from that which revision is committed.
+//
+// The loop waits for one event: a batch, a job's result, a request, an ack or the timer. An event only updates fields.
+// advance then looks at all of them again, releases what is committed, and starts whatever work has become possible. So
+// no step depends on the order in which events arrive.
+//
+// Whether acks or the object log commit is the mode. decide changes it when voters come and go, in steps that keep the
+// rule in cluster.json true: an election relies on that rule to find every acknowledged write.
 type committer struct {
 	term *Term
-	feed replicas
+	feed replicaFeed
 	log  *objectlog.Writer
 
 	ledger    ledger
@@ -56,7 +67,7 @@ type committer struct {
 	timer                     *time.Timer
 }
 
-func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
+func newCommitter(t *Term, log *objectlog.Writer, feed replicaFeed, d registry.Durability) *committer {
 	at := log.Next() - 1
 	log.OutlastRefusal = true
 	t.allLogged.Store(d.Mode == registry.ModeObjectStorage)
@@ -322,10 +333,10 @@ func (c *committer) stored(recs []record.Record, err error) error {
 
 // collectAcks reads the replicas' acks and updates their liveness.
 func (c *committer) collectAcks() {
-	c.followers = c.feed.Followers()
-	c.liveness.observe(c.followers, c.recorded.Voters, c.ledger.assigned, time.Now())
+	c.replicas = c.feed.Replicas()
+	c.liveness.observe(c.replicas, c.recorded.Voters, c.ledger.assigned, time.Now())
 	clear(c.ledger.acks)
-	for _, f := range c.followers {
+	for _, f := range c.replicas {
 		c.ledger.acks[f.Ref] = f.Receipt
 		switch {
 		case !f.Connected || !f.Healthy || slices.Contains(c.liveness.silent, f.Ref):

@@ -17,13 +17,13 @@ import (
 // durability is the part of the committer that chooses how writes commit, and keeps the rule in cluster.json in step
 // with that choice. A swap is a compare-and-swap of that rule.
 type durability struct {
-	recorded  registry.Durability // the rule that cluster.json was last known to hold
-	known     bool                // the field recorded is known to be current; false after a failed swap
-	swapping  bool                // a swap is in flight
-	pause     time.Time           // no swap is tried before this time, except to finish a fallback
-	followers []Follower
-	caught    map[registry.NodeRef]bool // replicas that have caught up with the object log; see collectAcks
-	overdue   record.Revision           // the last revision whose acks were late; replicas need it to count as caught up
+	recorded registry.Durability // the rule that cluster.json was last known to hold
+	known    bool                // the field recorded is known to be current; false after a failed swap
+	swapping bool                // a swap is in flight
+	pause    time.Time           // no swap is tried before this time, except to finish a fallback
+	replicas []Replica
+	caught   map[registry.NodeRef]bool // replicas that have caught up with the object log; see collectAcks
+	overdue  record.Revision           // the last revision whose acks were late; replicas need it to count as caught up
 	// recent holds the committed revisions at the last two checks of liveness. A replica needs the
 	// older one to count as caught up, because the object log may be minutes behind.
 	recent      [2]record.Revision
@@ -191,24 +191,22 @@ func (w fallbackReason) reason() string {
 
 func (c *committer) ruleInputs() ruleInputs {
 	return ruleInputs{
-		self: c.term.cfg.Self, quorum: c.term.cfg.Replication.Quorum, voters: c.recorded.Voters, followers: c.followers, local: c.local(),
+		self: c.term.cfg.Self, quorum: c.term.cfg.Replication.Quorum, voters: c.recorded.Voters, replicas: c.replicas, local: c.term.cfg.local(),
 		caught: c.caught, removed: c.removed, counting: c.mode().counts(),
 		silent: c.liveness.silent, onProbation: c.liveness.onProbation, mostVoters: c.liveness.mostVoters,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
-		logOnly: c.logOnly(), unfit: c.term.cfg.Unfit,
+		logOnly: c.term.cfg.logOnly(), unfit: c.term.cfg.Unfit,
 	}
 }
-
-func (c *committer) logOnly() bool { return c.term.cfg.LogOnly != nil && c.term.cfg.LogOnly() }
 
 // mustFallBack returns the reason why acks can no longer commit writes, or "" if they can. w is the wanted rule.
 func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackReason {
 	switch {
-	case c.leaving != nil, c.logOnly():
+	case c.leaving != nil, c.term.cfg.logOnly():
 		return leaving
 	case c.ledger.acknowledged < c.ledger.seal && now.Before(c.pause): // the voters are still connecting
 		return ""
-	case c.lossWindow() > 0:
+	case c.ledger.lossWindow() > 0:
 		if !w.Equal(*c.ledger.rule) {
 			return nodeJoins
 		}
@@ -245,7 +243,7 @@ func (c *committer) debounced(w registry.Durability, now time.Time) bool {
 // acksDue is like oldestAcksDue, but returns false unless acks are all that the batches wait for. If the batches wait
 // for the local disk, falling back to the object log would not commit them any sooner.
 func (c *committer) acksDue() (time.Time, bool) {
-	if c.mode() != byVoters || c.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
+	if c.mode() != byVoters || c.ledger.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
 		return time.Time{}, false
 	}
 	return c.oldestAcksDue()
@@ -342,7 +340,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 		c.countAcks(d)
 	}
 	c.term.cfg.Metrics.quorum.Set(metric.Bool(d.Shown() == registry.ModeQuorum))
-	c.term.cfg.Metrics.lossWindow.Set(c.lossWindow().Seconds())
+	c.term.cfg.Metrics.lossWindow.Set(c.ledger.lossWindow().Seconds())
 	c.term.cfg.Metrics.voters.Set(float64(votersOf(d)))
 	c.answerRemovals()
 	return nil
@@ -394,19 +392,19 @@ func (c *committer) request(q request) {
 }
 
 // answerRemovals answers the removeVoter requests whose voter cluster.json no longer lists.
-func (c *committer) answerRemovals() {
-	if !c.known || c.swapping { // a swap may yet make the node a voter
+func (d *durability) answerRemovals() {
+	if !d.known || d.swapping { // a swap may yet make the node a voter
 		return
 	}
-	c.asked = slices.DeleteFunc(c.asked, func(q request) bool {
-		if slices.Contains(c.recorded.Voters, q.remove) {
+	d.asked = slices.DeleteFunc(d.asked, func(q request) bool {
+		if slices.Contains(d.recorded.Voters, q.remove) {
 			return false
 		}
 		q.done <- nil
 		return true
 	})
 	// Forget the completed removals, so that a node that comes back may become a voter again.
-	c.removed = slices.DeleteFunc(c.removed, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
+	d.removed = slices.DeleteFunc(d.removed, func(v registry.NodeRef) bool { return !slices.Contains(d.recorded.Voters, v) })
 }
 
 // failRequests answers the requests that are still waiting when the term ends with err.

@@ -254,7 +254,7 @@ func (c *compaction) knownRefusals() (refused []replication.CompactionAnswer) {
 	if rev, any := c.cfg.Hub.MinNeeded(); any {
 		refused = append(refused, replication.CompactionAnswer{Ref: c.cfg.Self, Answered: true, Needed: rev})
 	}
-	for _, f := range c.feed.Followers() {
+	for _, f := range c.feed.Replicas() {
 		if f.Connected && f.Needed > 0 {
 			refused = append(refused, replication.CompactionAnswer{Ref: f.Ref, Answered: true, Needed: f.Needed})
 		}

@@ -11,14 +11,14 @@ import (
 
 // ruleInputs holds the inputs for choosing a durability rule.
 type ruleInputs struct {
-	self      registry.NodeRef
-	quorum    int                // as configured; -1 means a majority, 0 disables commits by acks
-	voters    []registry.NodeRef // as listed in cluster.json
-	followers []Follower
-	caught    map[registry.NodeRef]bool
-	removed   []registry.NodeRef // voters whose removal was requested
-	local     *registry.Local    // the loss window; nil unless one is configured and this is the only node
-	leaving   bool               // the Primary steps down and gives up its vote
+	self     registry.NodeRef
+	quorum   int                // as configured; -1 means a majority, 0 disables commits by acks
+	voters   []registry.NodeRef // as listed in cluster.json
+	replicas []Replica
+	caught   map[registry.NodeRef]bool
+	removed  []registry.NodeRef // voters whose removal was requested
+	local    *registry.Local    // the loss window; nil unless one is configured and this is the only node
+	leaving  bool               // the Primary steps down and gives up its vote
 
 	handingOver bool // the Primary steps down, and stays a voter
 	logOnly     bool // see Config.LogOnly
@@ -38,7 +38,7 @@ func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	if !s.counting || !s.canCommit(d) {
 		d.Voters = slices.DeleteFunc(d.Voters, func(v registry.NodeRef) bool {
-			return v != s.self && !slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Ref == v && s.reliable(f) })
+			return v != s.self && !slices.ContainsFunc(s.replicas, func(f Replica) bool { return f.Ref == v && s.reliable(f) })
 		})
 	}
 	switch {
@@ -62,7 +62,7 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 	if !slices.Contains(voters, s.self) && !s.leaving {
 		joining = append(joining, s.self)
 	}
-	for _, f := range s.followers {
+	for _, f := range s.replicas {
 		if s.reliable(f) && !slices.Contains(voters, f.Ref) && !s.dismissed(f.Ref) && !slices.Contains(s.onProbation, f.Ref) {
 			joining = append(joining, f.Ref)
 		}
@@ -83,15 +83,15 @@ func (s *ruleInputs) gone(v registry.NodeRef) bool {
 		return s.leaving || v != s.self
 	}
 	return s.dismissed(v) ||
-		slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Connected && f.Ref.NodeID == v.NodeID && f.Ref != v })
+		slices.ContainsFunc(s.replicas, func(f Replica) bool { return f.Connected && f.Ref.NodeID == v.NodeID && f.Ref != v })
 }
 
 // reliable reports whether f can be expected to send acks.
-func (s *ruleInputs) reliable(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
+func (s *ruleInputs) reliable(f Replica) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
 
 // mayInherit reports whether f is eligible to be the next Primary. If the recorded rule lets acks commit writes, f must
 // be a voter.
-func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
+func (s *ruleInputs) mayInherit(f Replica, recorded registry.Durability) bool {
 	return s.reliable(f) && !s.dismissed(f.Ref) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
 }
 
@@ -100,7 +100,7 @@ func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Con
 // canCommit reports whether the current replicas could commit writes under d.
 func (s *ruleInputs) canCommit(d registry.Durability) bool {
 	acks := map[registry.NodeRef]record.Revision{}
-	for _, f := range s.followers {
+	for _, f := range s.replicas {
 		if s.reliable(f) {
 			acks[f.Ref] = 1
 		}

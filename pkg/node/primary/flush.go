@@ -24,7 +24,7 @@ func (c *committer) logNext(now time.Time) {
 		return
 	}
 	upTo := c.ledger.acknowledged
-	if c.mode().flushesImmediately() || c.lossWindow() > 0 {
+	if c.mode().flushesImmediately() || c.ledger.lossWindow() > 0 {
 		upTo = c.ledger.assigned
 	}
 	n, bytes := nextChunk(c.unlogged, upTo)
@@ -72,7 +72,7 @@ func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
 
 // flushDue reports whether the committed backlog is large or old enough to upload, or an upload was requested.
 func (c *committer) flushDue(now time.Time) bool {
-	if c.lossWindow() > 0 {
+	if c.ledger.lossWindow() > 0 {
 		return c.windowDue(now)
 	}
 	return c.unlogged[0].inherited || (c.unlogged[0].last <= c.ledger.acknowledged &&
@@ -100,7 +100,7 @@ func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) er
 	c.logging = false
 	began := *c.term.uploading.Swap(nil)
 	if err != nil {
-		return c.slotError(err)
+		return slotError(c.term.cfg.Epoch, err)
 	}
 	if c.mode() == falling {
 		c.swapWindow.open(began)
@@ -128,9 +128,9 @@ func (c *committer) noteLogged() {
 }
 
 // slotError converts a lost slot into a HigherEpochError, because only a later term can have won it.
-func (c *committer) slotError(err error) error {
+func slotError(own record.Epoch, err error) error {
 	if lost, ok := errors.AsType[*objectlog.SlotLostError](err); ok {
-		return &HigherEpochError{Own: c.term.cfg.Epoch, Seen: lost.Winner.Epoch, Where: lost.Key}
+		return &HigherEpochError{Own: own, Seen: lost.Winner.Epoch, Where: lost.Key}
 	}
 	return fmt.Errorf("primary: object log: %w", err)
 }
@@ -140,7 +140,7 @@ func (c *committer) flushDeadline() (time.Time, bool) {
 	if len(c.unlogged) == 0 || c.logging {
 		return time.Time{}, false
 	}
-	if w := c.lossWindow(); w > 0 {
+	if w := c.ledger.lossWindow(); w > 0 {
 		return c.unlogged[0].taken.Add(uploadAfter(w)), true
 	}
 	if c.unlogged[0].last > c.ledger.acknowledged {

@@ -128,10 +128,10 @@ func (c *committer) mayPassBacklog(now time.Time) bool {
 
 // successors returns the replicas that could take over now. If the argument named is not empty, only the node with
 // that id is considered. In mode quorum only voters qualify, because other nodes may lack acknowledged writes.
-func (c *committer) successors(named string) []Follower {
+func (c *committer) successors(named string) []Replica {
 	s := c.ruleInputs()
-	var out []Follower
-	for _, f := range c.followers {
+	var out []Replica
+	for _, f := range c.replicas {
 		if (named == "" || f.Ref.NodeID == named) && f.Ref != c.term.cfg.Self && s.mayInherit(f, c.recorded) {
 			out = append(out, f)
 		}
@@ -147,7 +147,7 @@ func (c *committer) noSuccessor(named string) error {
 	case named == "":
 		return ErrNoSuccessor
 	}
-	for _, f := range c.followers {
+	for _, f := range c.replicas {
 		if f.Ref.NodeID != named || !f.Connected {
 			continue
 		}

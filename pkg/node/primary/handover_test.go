@@ -121,7 +121,7 @@ func TestHandOverRefused(t *testing.T) {
 		}
 		m.mustCreate("k", "v")
 		c.gone() // or it would become a voter
-		// Leave time for a swap, but not for dropping the silent voter. Follower b must stay
+		// Leave time for a swap, but not for dropping the silent voter. Replica b must stay
 		// until then, because a Primary without a quorum drops missing voters at once.
 		time.Sleep(silenceLimit - livenessCheckInterval)
 		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
@@ -303,7 +303,7 @@ func TestMayInheritExhaustively(t *testing.T) {
 			for _, caught := range bools {
 				for _, connected := range bools {
 					for _, healthy := range bools {
-						f := Follower{Ref: ref(1), Connected: connected, Healthy: healthy}
+						f := Replica{Ref: ref(1), Connected: connected, Healthy: healthy}
 						s := ruleInputs{self: ref(0), caught: map[registry.NodeRef]bool{ref(1): caught}}
 						d := registry.Durability{Mode: mode, Voters: []registry.NodeRef{ref(0)}}
 						if voter {

@@ -104,7 +104,7 @@ func TestBacklogCountsRevisions(t *testing.T) {
 		c.term.cfg.complete()
 		now := time.Now()
 		c.unlogged = []*batch{{last: 1, taken: now}}
-		if due, full := c.flushDue(now), c.revisionsLeft() <= 0; due != want.due || full != want.full {
+		if due, full := c.flushDue(now), c.ledger.revisionsLeft() <= 0; due != want.due || full != want.full {
 			t.Errorf("%d revisions ahead: upload due %t, puts refused %t", ahead, due, full)
 		}
 	}

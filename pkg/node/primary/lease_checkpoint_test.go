@@ -55,7 +55,7 @@ func TestLongLeasesExpireAcrossTerms(t *testing.T) {
 				}
 				m.mustStart()
 				begun := time.Now()
-				id, _, err := m.term.LeaseGrant(ctx, 3600)
+				id, _, err := m.term.GrantUnstoredLease(ctx, 3600)
 				if recorded {
 					id = 1
 					m.mustGrant(id, 3600)

@@ -42,7 +42,7 @@ func TestServesWhileLeasesLoad(t *testing.T) {
 			return errorOf(m.term.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: lease}))
 		}
 		m.mustStart()
-		unrecorded, _, err := m.term.LeaseGrant(root, 3600)
+		unrecorded, _, err := m.term.GrantUnstoredLease(root, 3600)
 		testutil.Must(t, err)
 		m.mustGrant(revoked, 3600)
 		m.mustGrant(expiring, 2)

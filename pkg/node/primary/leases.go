@@ -60,8 +60,8 @@ func (l *leases) answersRenewals(ctx context.Context) error {
 	return l.term.Confirm(ctx)
 }
 
-// LeaseGrant grants a lease that is fully described by its id, so nothing is stored.
-func (l *leases) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
+// GrantUnstoredLease grants a lease that is fully described by its id, so nothing is stored.
+func (l *leases) GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted int64, err error) {
 	if err := l.term.Confirm(ctx); err != nil {
 		return 0, 0, err
 	}

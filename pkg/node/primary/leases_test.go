@@ -115,7 +115,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 		t.Errorf("a revoked lease is back: %v", err)
 	}
 	// Once renewals are disabled, leases no longer need records.
-	unrecorded, _, err := b.term.LeaseGrant(ctx, 60)
+	unrecorded, _, err := b.term.GrantUnstoredLease(ctx, 60)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package primary
 
 import (
 	"slices"
+	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
@@ -99,4 +100,15 @@ func (l *ledger) commit() record.Revision {
 	}
 	l.acknowledged = max(l.acknowledged, min(c, l.stored))
 	return l.acknowledged
+}
+
+// lossWindow returns the window while this node acknowledges from its own disk, else 0.
+func (l *ledger) lossWindow() time.Duration {
+	if l.rule == nil {
+		return 0
+	}
+	if alone := l.rule.Alone(); alone != nil {
+		return alone.Window
+	}
+	return 0
 }

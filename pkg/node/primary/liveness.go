@@ -51,8 +51,8 @@ type nodeLiveness struct {
 
 // observe updates the liveness of the replicas, and of the voters that have not connected in this term. The argument
 // sent is the last revision that was sent to the replicas.
-func (a *replicaLiveness) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
-	for _, f := range followers {
+func (a *replicaLiveness) observe(replicas []Replica, voters []registry.NodeRef, sent record.Revision, now time.Time) {
+	for _, f := range replicas {
 		a.expect(f.Ref)
 	}
 	for _, v := range voters {
@@ -66,9 +66,9 @@ func (a *replicaLiveness) observe(followers []Follower, voters []registry.NodeRe
 		if now.Sub(n.droppedAt) >= forgetAfter {
 			n.drops = 0
 		}
-		var f Follower
-		if i := slices.IndexFunc(followers, func(f Follower) bool { return f.Ref == ref }); i >= 0 {
-			f = followers[i]
+		var f Replica
+		if i := slices.IndexFunc(replicas, func(f Replica) bool { return f.Ref == ref }); i >= 0 {
+			f = replicas[i]
 		} else if n.drops == 0 && !slices.Contains(voters, ref) {
 			delete(a.nodes, ref)
 			continue
@@ -92,7 +92,7 @@ func (a *replicaLiveness) expect(ref registry.NodeRef) {
 }
 
 // observe records the node's state, and reports whether the node is silent.
-func (n *nodeLiveness) observe(f Follower, sent record.Revision, now time.Time) (silent bool) {
+func (n *nodeLiveness) observe(f Replica, sent record.Revision, now time.Time) (silent bool) {
 	switch {
 	case f.Healthy && (f.Receipt >= sent || f.Receipt > n.receipt):
 		n.quietSince = time.Time{}

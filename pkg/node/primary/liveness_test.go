@@ -22,14 +22,14 @@ import (
 func TestSilence(t *testing.T) {
 	const sent = 100
 	for name, c := range map[string]struct {
-		state  func(second int) Follower
+		state  func(second int) Replica
 		silent bool
 	}{
-		"has everything":     {func(int) Follower { return Follower{Healthy: true, Receipt: sent} }, false},
-		"behind, and moves":  {func(s int) Follower { return Follower{Healthy: true, Receipt: record.Revision(1 + s/2)} }, false},
-		"heard now and then": {func(s int) Follower { return Follower{Healthy: s%3 == 0, Receipt: sent} }, false},
-		"behind, and stuck":  {func(int) Follower { return Follower{Healthy: true, Receipt: 1} }, true},
-		"unheard":            {func(s int) Follower { return Follower{Healthy: s == 0, Receipt: sent} }, true},
+		"has everything":     {func(int) Replica { return Replica{Healthy: true, Receipt: sent} }, false},
+		"behind, and moves":  {func(s int) Replica { return Replica{Healthy: true, Receipt: record.Revision(1 + s/2)} }, false},
+		"heard now and then": {func(s int) Replica { return Replica{Healthy: s%3 == 0, Receipt: sent} }, false},
+		"behind, and stuck":  {func(int) Replica { return Replica{Healthy: true, Receipt: 1} }, true},
+		"unheard":            {func(s int) Replica { return Replica{Healthy: s == 0, Receipt: sent} }, true},
 	} {
 		var n nodeLiveness
 		for s := range 10 {
@@ -304,9 +304,9 @@ func TestPastMachinesAreForgotten(t *testing.T) {
 			a.dropped(b.ref, time.Now())
 			b = m.follow(ref(3 + i))
 			time.Sleep(10 * time.Second)
-			a.observe(m.term.Feed().Followers(), nil, 1, time.Now())
+			a.observe(m.term.Feed().Replicas(), nil, 1, time.Now())
 		}
-		if n := len(m.term.Feed().Followers()); n > 10 || len(a.nodes) > 22 {
+		if n := len(m.term.Feed().Replicas()); n > 10 || len(a.nodes) > 22 {
 			t.Errorf("the feed knows %d nodes, and followerLiveness %d", n, len(a.nodes))
 		}
 	})

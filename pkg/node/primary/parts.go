@@ -27,8 +27,8 @@ func (t *Term) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 	return t.proof.Snapshot(ctx)
 }
 
-func (t *Term) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
-	return t.leases.LeaseGrant(ctx, ttl)
+func (t *Term) GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted int64, err error) {
+	return t.leases.GrantUnstoredLease(ctx, ttl)
 }
 
 func (t *Term) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {

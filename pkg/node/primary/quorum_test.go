@@ -414,7 +414,7 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
 		w.set(func() { w.reserveErr = objectstore.ErrUnavailable })
-		lease, _, err := m.term.LeaseGrant(t.Context(), 60)
+		lease, _, err := m.term.GrantUnstoredLease(t.Context(), 60)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,17 +8,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Follower is a replica as the Primary sees it.
-type Follower = replication.Follower
+// Replica is a replica as the Primary sees it.
+type Replica = replication.Replica
 
-// replicas is the committer's view of the replicas, implemented by *replication.Feed. Only Round blocks on a replica.
-type replicas interface {
+// replicaFeed is the committer's view of the replicas, implemented by *replication.Feed. Only Round blocks on a replica.
+type replicaFeed interface {
 	Send([]record.Record)
 	Stored(record.Revision)
 	Committed(rev, compaction record.Revision)
 	Logged(first record.Revision, pos record.Pos)
 	Changed() <-chan struct{}
-	Followers() []Follower
+	Replicas() []Replica
 	Round(context.Context, func(answered []registry.NodeRef) bool) error
 	Close(cause error)
 }

@@ -27,7 +27,7 @@ func newReservation() reservation {
 func (c *committer) reserveNext(now time.Time) {
 	r, logged := &c.reservation, c.ledger.logged
 	due := registry.NextReservation(c.ledger.reserved, logged) > c.ledger.reserved
-	if !due || r.busy || c.mode() != byVoters || c.lossWindow() > 0 || now.Before(r.retry) || now.Before(c.pause) {
+	if !due || r.busy || c.mode() != byVoters || c.ledger.lossWindow() > 0 || now.Before(r.retry) || now.Before(c.pause) {
 		return
 	}
 	r.busy = true

@@ -105,7 +105,7 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	}()
 	var pause <-chan time.Time // fires when the commit interval has passed; nil afterwards
 	for {
-		t.drain(b, w)
+		t.evaluateQueued(b, w)
 		delayOver := t.awaitBatchDelay()
 		heartbeatsDue := t.awaitHeartbeats(b)
 		in, ready, released := t.queue, t.ready, t.released
@@ -159,9 +159,9 @@ func (t *Term) awaitBatchDelay() <-chan time.Time {
 	return time.After(t.batchDelay.remaining(time.Now()))
 }
 
-// drain evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
+// evaluateQueued evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
 // them in one batch.
-func (t *Term) drain(b *batch, w *mvcc.Working) {
+func (t *Term) evaluateQueued(b *batch, w *mvcc.Working) {
 	for !b.largeEnough() {
 		select {
 		case p := <-t.queue:
@@ -172,13 +172,16 @@ func (t *Term) drain(b *batch, w *mvcc.Working) {
 	}
 }
 
-// evaluate applies p to the tentative state, and adds its records and its outcome to b.
+// evaluate runs one proposal against w, the tentative state: the committed state plus all earlier proposals, committed
+// or not. It adds the resulting records and the answer to the open batch b. The client gets that answer only when the
+// committer has committed b, because it may reveal writes that a failure could still undo.
 func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if err := p.ctx.Err(); err != nil {
 		p.done <- outcome{err: err} // the client has cancelled the request, and nothing has been applied yet
 		return
 	}
 	now := time.Now()
+	// While nothing is being committed, a new proposal probably comes from a client of the last batch, whom b waits for.
 	if t.batchDelay.waiting() && t.underWay.Load() == 0 {
 		t.batchDelay.arrived(now)
 	}
@@ -194,17 +197,16 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if errors.Is(err, ErrNoSpace) {
 		err = t.cfg.Metrics.refuse(err)
 	}
-	if change != nil {
+	if change != nil { // the next proposal must see which keys a lease now has, and how much room a tenant has left
 		t.leases.table.Observe(change.Events)
 		if t.users.tenants.Any() {
 			w.Grown(t.users.tenants.Grown)
 		}
 	}
-	if t.allLogged.Load() && isHeartbeat(change) {
+	if t.allLogged.Load() && isHeartbeat(change) { // each batch costs an upload, so Kubernetes' heartbeats may wait for company
 		b.heartbeats++
 	}
-	// An error waits for the commit just as a result does, because it also reveals the tentative state.
 	before := b.bytes
-	b.add(p, outcome{result: result, err: err}, change)
-	t.space.unstored.Add(int64(b.bytes - before))
+	b.add(p, outcome{result: result, err: err}, change) // an error waits for the commit too: it also reveals the tentative state
+	t.space.unstored.Add(int64(b.bytes - before))       // throttle.admit refuses puts if too much waits for the disk
 }

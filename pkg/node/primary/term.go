@@ -126,6 +126,8 @@ type Config struct {
 
 const defaultSlotTimeout = 10 * time.Second // matches the timeout of clients
 
+func (c *Config) logOnly() bool { return c.LogOnly != nil && c.LogOnly() }
+
 func (c *Config) complete() {
 	if c.Settings == (Settings{}) {
 		c.Settings = BareSettings()
@@ -144,8 +146,18 @@ func (c *Config) complete() {
 // Term is one epoch of an active Primary. It begins with Start, ends with Stop or a failure, and never resumes. Its
 // methods are safe for concurrent use.
 //
-// The term itself orders and commits writes: proposals pass through the sequencer, and then through the committer.
-// Everything else is in its parts, which see the term only through small interfaces.
+// The term itself orders and commits writes, in two goroutines. A caller queues its write as a proposal, and waits. The
+// sequencer evaluates the proposals one by one against a tentative state, which runs ahead of what readers see, and
+// gathers their records in a batch. When the committer is ready it takes that batch, and the sequencer begins the next.
+// The committer makes the batch durable, publishes it, and only then answers its proposals.
+//
+// Nothing is ever rolled back. If a batch can't be committed, the tentative state is worthless and the term ends. Its
+// clients learn that the outcome is unknown, and the next term's preflight decides which records count.
+//
+// Reads pass through neither goroutine. They take the published snapshot, and prove that no later term has begun.
+//
+// Everything else is in the term's parts, which see the term only through small interfaces: readProof has that proof,
+// throttle refuses or slows writes, and leases, users and compaction serve their requests.
 type Term struct {
 	cfg  Config
 	feed *replication.Feed

@@ -28,28 +28,16 @@ type ownDisk struct {
 }
 
 // local returns the lone-node part of the durability rule, or nil if there is no window or there are other nodes.
-func (c *committer) local() *registry.Local {
-	cfg := &c.term.cfg
-	if cfg.Durability.Window == 0 || cfg.Alone == nil || !cfg.Alone() {
+func (c *Config) local() *registry.Local {
+	if c.Durability.Window == 0 || c.Alone == nil || !c.Alone() {
 		return nil
 	}
-	return &registry.Local{Node: cfg.Self, Epoch: cfg.Epoch, Window: cfg.Durability.Window, AcceptLossAfter: cfg.Durability.AcceptLossAfter}
-}
-
-// lossWindow returns the window while this node acknowledges from its own disk, else 0.
-func (c *committer) lossWindow() time.Duration {
-	if c.ledger.rule == nil {
-		return 0
-	}
-	if l := c.ledger.rule.Alone(); l != nil {
-		return l.Window
-	}
-	return 0
+	return &registry.Local{Node: c.Self, Epoch: c.Epoch, Window: c.Durability.Window, AcceptLossAfter: c.Durability.AcceptLossAfter}
 }
 
 // countOwnDisk updates ledger.late and ledger.proven for a lone node, and starts a proof of term if one is needed.
 func (c *committer) countOwnDisk() {
-	w := c.lossWindow()
+	w := c.ledger.lossWindow()
 	if w == 0 {
 		return
 	}
@@ -78,11 +66,13 @@ func (c *committer) countOwnDisk() {
 }
 
 // waitsForLog reports whether a lone node's writes wait for the object log despite its loss window.
-func (c *committer) waitsForLog() bool { return c.lossWindow() > 0 && (c.ledger.late || c.own.failed) }
+func (c *committer) waitsForLog() bool {
+	return c.ledger.lossWindow() > 0 && (c.ledger.late || c.own.failed)
+}
 
 // windowDue reports whether a lone node must upload: the window is nearly over, the backlog is large, an upload was
 // requested, or writes are blocked.
 func (c *committer) windowDue(now time.Time) bool {
-	return now.Sub(c.unlogged[0].taken) >= uploadAfter(c.lossWindow()) || c.unloggedB >= c.term.cfg.FlushBytes() ||
+	return now.Sub(c.unlogged[0].taken) >= uploadAfter(c.ledger.lossWindow()) || c.unloggedB >= c.term.cfg.FlushBytes() ||
 		c.ledger.assigned-c.ledger.logged >= registry.MostAhead/2 || len(c.toLog) > 0 || c.own.failed
 }

@@ -76,7 +76,16 @@ func (c *Config) peers(ctx context.Context) []*pb.NodeState {
 	return c.Ask(ctx, &pb.GetNodeStateRequest{}, askTimeout)
 }
 
-// Healer monitors one node's copy.
+// Healer decides whether a node's database, its copy of the history, is good, and whether the cluster needs it.
+//
+// Run compares a checksum of the copy with the other nodes' checksums. If they differ, the copy is disputed, and the
+// bucket's history is the judge. The Healer gives the copy up only if the bucket and a healthy peer both contradict it.
+// The node then stops, and its next start loads a new copy. Run does the same for a copy that has outgrown its disk, if
+// a new one would fit.
+//
+// The other methods answer the node's questions. Vouch says whether the bucket may be repaired from this copy.
+// CheckRelease says whether the disk may be deleted, because a good copy remains on a peer or in the bucket.
+// When in doubt, the Healer keeps every copy.
 type Healer struct {
 	cfg        Config
 	loadFailed atomic.Bool

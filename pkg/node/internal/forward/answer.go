@@ -68,7 +68,7 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 		}
 		return &pb.ForwardResponse{Id: req.Id, Answer: &pb.ForwardResponse_Revision{Revision: r.Compact}}
 	case *pb.ForwardRequest_LeaseTtl:
-		id, ttl, err := p.LeaseGrant(ctx, r.LeaseTtl)
+		id, ttl, err := p.GrantUnstoredLease(ctx, r.LeaseTtl)
 		if err != nil {
 			return failure(req, err, false)
 		}

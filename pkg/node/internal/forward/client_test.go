@@ -289,7 +289,7 @@ func remove(c *Client) error {
 }
 func txn(c *Client) error     { _, err := c.Txn(context.Background(), &etcdpb.TxnRequest{}); return err }
 func compact(c *Client) error { return c.Compact(context.Background(), 2) }
-func grant(c *Client) error   { _, _, err := c.LeaseGrant(context.Background(), 10); return err }
+func grant(c *Client) error   { _, _, err := c.GrantUnstoredLease(context.Background(), 10); return err }
 func index(c *Client) error   { _, err := c.ReadIndex(context.Background()); return err }
 
 func TestTooLargeIsNotSent(t *testing.T) {

@@ -93,8 +93,8 @@ func (c *Client) Compact(ctx context.Context, rev record.Revision) error {
 	return asUnknown(err)
 }
 
-// LeaseGrant forwards the grant of a lease without a record. It stores nothing, so it is safe to repeat.
-func (c *Client) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
+// GrantUnstoredLease forwards the grant of a lease without a record. It stores nothing, so it is safe to repeat.
+func (c *Client) GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted int64, err error) {
 	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: ttl}})
 	if err != nil {
 		return 0, 0, err

@@ -141,7 +141,7 @@ func answerTo(t *testing.T, req *pb.ForwardRequest) *pb.ForwardResponse {
 // asking sends the i-th request, a write or a query, and checks that it gets the matching answer.
 func asking(ctx context.Context, c *Client, write bool, i int) error {
 	if !write {
-		id, _, err := c.LeaseGrant(ctx, int64(i+1))
+		id, _, err := c.GrantUnstoredLease(ctx, int64(i+1))
 		if err == nil && id != int64(i+1) {
 			return errors.New("another one's answer")
 		}

@@ -21,7 +21,7 @@ type Primary interface {
 	Txn(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error)
 	Put(context.Context, *etcdpb.PutRequest) (*etcdpb.PutResponse, error)
 	DeleteRange(context.Context, *etcdpb.DeleteRangeRequest) (*etcdpb.DeleteRangeResponse, error)
-	LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error)
+	GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted int64, err error)
 	GrantLease(context.Context, *etcdpb.LeaseGrantRequest) (*etcdpb.LeaseGrantResponse, error)
 	RevokeLease(context.Context, *etcdpb.LeaseRevokeRequest) (*etcdpb.LeaseRevokeResponse, error)
 	KeepLease(context.Context, *etcdpb.LeaseKeepAliveRequest) (*etcdpb.LeaseKeepAliveResponse, error)

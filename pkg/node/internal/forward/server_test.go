@@ -51,7 +51,7 @@ func (p *fakePrimary) DeleteRange(_ context.Context, req *etcdpb.DeleteRangeRequ
 	return &etcdpb.DeleteRangeResponse{Deleted: int64(len(req.Key))}, nil
 }
 
-func (p *fakePrimary) LeaseGrant(_ context.Context, ttl int64) (id, granted int64, err error) {
+func (p *fakePrimary) GrantUnstoredLease(_ context.Context, ttl int64) (id, granted int64, err error) {
 	return ttl, ttl, nil
 }
 
@@ -210,7 +210,7 @@ func TestEveryRequest(t *testing.T) {
 	if r, err := c.Leases(ctx, &etcdpb.LeaseLeasesRequest{}); err != nil || len(r.Leases) != 1 {
 		t.Error(r, err)
 	}
-	if id, ttl, err := c.LeaseGrant(ctx, 60); err != nil || id != 60 || ttl != 60 {
+	if id, ttl, err := c.GrantUnstoredLease(ctx, 60); err != nil || id != 60 || ttl != 60 {
 		t.Error(id, ttl, err)
 	}
 	if err := c.Compact(ctx, 9); err != nil {
@@ -550,7 +550,7 @@ func (*timelessPrimary) Put(context.Context, *etcdpb.PutRequest) (*etcdpb.PutRes
 func (*timelessPrimary) DeleteRange(context.Context, *etcdpb.DeleteRangeRequest) (*etcdpb.DeleteRangeResponse, error) {
 	return nil, context.DeadlineExceeded
 }
-func (*timelessPrimary) LeaseGrant(context.Context, int64) (id, granted int64, err error) {
+func (*timelessPrimary) GrantUnstoredLease(context.Context, int64) (id, granted int64, err error) {
 	return 0, 0, context.DeadlineExceeded
 }
 func (*timelessPrimary) Compact(context.Context, record.Revision) error {

@@ -54,6 +54,14 @@ type Config struct {
 
 // Monitor collects the facts about one node, and publishes their assessment. It is safe for
 // concurrent use.
+//
+// Facts come from three sides: the node describes itself (Node.Observe), the goroutines of Probe measure the disk, the
+// bucket and the links to peers, and an elector sends its verdict with each answer to a heartbeat. Facts gathers the
+// latest of them without making a request, so a hung disk or bucket can't hang a health check.
+//
+// The Monitor judges nothing itself. The pure function Assess turns the facts into the answers to all questions about
+// the node's health, so that /readyz, the heartbeats and the clients never follow different rules. Run assesses the
+// node at each change and every second, and publishes the result for those who must not wait.
 type Monitor struct {
 	cfg     Config
 	started time.Time

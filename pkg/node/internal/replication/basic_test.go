@@ -22,7 +22,7 @@ func TestFollowFromTheStart(t *testing.T) {
 	p.commit()
 	r.awaitPublished(rev)
 	sameCopy(t, p, r)
-	fs := f.Followers()
+	fs := f.Replicas()
 	if len(fs) != 1 || fs[0].Ref != r.ref() || !fs[0].Connected || !fs[0].Healthy {
 		t.Fatalf("%+v", fs)
 	}
@@ -77,7 +77,7 @@ func TestQuotaUse(t *testing.T) {
 	}
 }
 
-// Followers, including those that connect later, learn why writes are blocked and when they resume.
+// Replicas, including those that connect later, learn why writes are blocked and when they resume.
 func TestWritesWait(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)

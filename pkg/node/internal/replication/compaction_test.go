@@ -72,7 +72,7 @@ func TestAskCompaction(t *testing.T) {
 	slow := b.slowWatch(2)
 	awaitNeeded := func(rev record.Revision) {
 		t.Helper()
-		await(t, f, "what b needs", func(fs []Follower) bool { return fs[1].Needed == rev })
+		await(t, f, "what b needs", func(fs []Replica) bool { return fs[1].Needed == rev })
 	}
 	awaitNeeded(4) // 2 and 3 fill the queue
 	ask(4, false, agreed(a), agreed(b))
@@ -110,7 +110,7 @@ func TestQuestionsEnd(t *testing.T) {
 	f := p.term(1)
 	r := dialRaw(t, f, "r")
 	r.join(record.Pos{Epoch: 1, Revision: 1})
-	await(t, f, "r", func(fs []Follower) bool { return len(fs) == 1 && fs[0].Connected })
+	await(t, f, "r", func(fs []Replica) bool { return len(fs) == 1 && fs[0].Connected })
 	ctx, cancel := context.WithCancel(t.Context())
 	asked := make(chan []CompactionAnswer, 1)
 	ask := func(ctx context.Context) { asked <- f.AskCompaction(ctx, 1, false) }
@@ -145,7 +145,7 @@ func TestQuestionsEnd(t *testing.T) {
 	answer := s.ack(1, 0)
 	answer.Compaction = &peerpb.CompactionAnswer{Number: second.Number, NeededRevision: 1}
 	s.sendAck(answer)
-	await(t, f, "the answer of s", func([]Follower) bool {
+	await(t, f, "the answer of s", func([]Replica) bool {
 		answers, _ := f.compactionAnswers(second.Number)
 		return len(answers) == 2 && answers[1].Answered
 	})
@@ -168,7 +168,7 @@ func TestQuestionsEnd(t *testing.T) {
 
 	s = dialRaw(t, f, "s")
 	s.join(record.Pos{Epoch: 1, Revision: 1})
-	await(t, f, "s again", func(fs []Follower) bool { return fs[1].Connected })
+	await(t, f, "s again", func(fs []Replica) bool { return fs[1].Connected })
 	go ask(t.Context())
 	query(s)
 	p.abdicate()

@@ -74,6 +74,17 @@ func (c *FeedConfig) setDefaults() {
 
 // Feed streams one term's history to its replicas and collects their acks. All methods are safe for concurrent use,
 // but calls of Send must not overlap. The methods that supply records and progress never block on a replica.
+//
+// The committer tells the feed what has happened: Send for new records, and Stored, Committed and Logged as those advance.
+// Each call only updates the feed's fields and wakes the senders. Each replica's stream has its own sender, with its own
+// position in the history. So a slow replica falls behind without delaying the others or the committer.
+//
+// A stream begins with a handshake, in which the two nodes find the last position where their histories agree. The
+// sender continues from there: out of a ring of recent records, or from the store if the ring has dropped them.
+//
+// In the other direction the feed only keeps the books. It notes each replica's last ack and signals Changed. The committer
+// reads the acks with Replicas, and decides itself what they commit. Round asks all replicas to answer once more, which
+// lets a read prove that the term is still current.
 type Feed struct {
 	cfg    FeedConfig
 	starts []record.Pos
@@ -110,8 +121,8 @@ type replicaCopy struct {
 	needed    record.Revision
 }
 
-// Follower is the state of one replica, as the Primary sees it. The name is released. It has nothing to do with the follower of an etcd.
-type Follower struct {
+// Replica is the state of one replica, as the Primary sees it.
+type Replica struct {
 	Ref       registry.NodeRef
 	Connected bool // its stream is open and the handshake is complete
 	Healthy   bool // it is connected, and has sent a message recently
@@ -232,19 +243,19 @@ func notify(c chan struct{}) {
 	}
 }
 
-// Followers returns the connected and recently disconnected replicas, sorted by id.
-func (f *Feed) Followers() []Follower {
+// Replicas returns the connected and recently disconnected replicas, sorted by id.
+func (f *Feed) Replicas() []Replica {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	out := make([]Follower, 0, len(f.copies))
+	out := make([]Replica, 0, len(f.copies))
 	for _, c := range f.copies {
-		out = append(out, Follower{
+		out = append(out, Replica{
 			Ref: c.ref, Connected: c.connected(), Healthy: f.healthyLocked(c, now),
 			Receipt: c.ack, Published: c.published, Needed: c.needed,
 		})
 	}
-	slices.SortFunc(out, func(a, b Follower) int { return strings.Compare(a.Ref.NodeID, b.Ref.NodeID) })
+	slices.SortFunc(out, func(a, b Replica) int { return strings.Compare(a.Ref.NodeID, b.Ref.NodeID) })
 	return out
 }
 

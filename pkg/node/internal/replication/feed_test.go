@@ -129,10 +129,10 @@ func TestReceivedIsForgotten(t *testing.T) {
 		got += len(slow.next().Records)
 	}
 	slow.sendAck(slow.ack(revs[1], 0))
-	await(t, f, "its receipt", func(fs []Follower) bool { return fs[1].Receipt == revs[1] })
+	await(t, f, "its receipt", func(fs []Replica) bool { return fs[1].Receipt == revs[1] })
 	expect("one has two", 2)
 	slow.cancel()
-	await(t, f, "its leaving", func(fs []Follower) bool { return !fs[1].Connected })
+	await(t, f, "its leaving", func(fs []Replica) bool { return !fs[1].Connected })
 	r.awaitAck(f, p.write(5))
 	expect("the other one has everything", 0)
 }
@@ -384,7 +384,7 @@ func TestAcksRefused(t *testing.T) {
 		if _, err := r.end(); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%s: %v", name, err)
 		}
-		for _, x := range f.Followers() {
+		for _, x := range f.Replicas() {
 			if x.Ref.NodeID == name && (x.Receipt != 1 || x.Connected) {
 				t.Errorf("%s: %+v", name, x)
 			}
@@ -412,14 +412,14 @@ func TestNewestStreamCounts(t *testing.T) {
 	if err := f.handleAck(&stream{feed: f, state: streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "r-1"}, epoch: 1, stream: old.stream, sent: rev}}, old.ack(rev, 0)); !errors.Is(err, errReplaced) {
 		t.Errorf("a receipt of the old stream: %v", err)
 	}
-	if fs := f.Followers(); len(fs) != 1 || fs[0].Receipt != 1 || fs[0].Connected {
+	if fs := f.Replicas(); len(fs) != 1 || fs[0].Receipt != 1 || fs[0].Connected {
 		t.Errorf("%+v", fs)
 	}
 	young.sendAck(young.ack(2, 0))
-	await(t, f, "the new stream", func(fs []Follower) bool { return fs[0].Receipt == 2 && fs[0].Connected })
+	await(t, f, "the new stream", func(fs []Replica) bool { return fs[0].Receipt == 2 && fs[0].Connected })
 	young.cancel()
-	await(t, f, "it to leave", func(fs []Follower) bool { return !fs[0].Connected })
-	if fs := f.Followers(); fs[0].Receipt != 2 || fs[0].Healthy {
+	await(t, f, "it to leave", func(fs []Replica) bool { return !fs[0].Connected })
+	if fs := f.Replicas(); fs[0].Receipt != 2 || fs[0].Healthy {
 		t.Errorf("%+v", fs)
 	}
 	// A new incarnation of the node starts without acks.
@@ -427,7 +427,7 @@ func TestNewestStreamCounts(t *testing.T) {
 	wiped.incarnation = "r-2"
 	wiped.hello(record.Pos{})
 	wiped.agreement()
-	if fs := f.Followers(); len(fs) != 1 || fs[0].Receipt != 0 || fs[0].Ref.Incarnation != "r-2" {
+	if fs := f.Replicas(); len(fs) != 1 || fs[0].Receipt != 0 || fs[0].Ref.Incarnation != "r-2" {
 		t.Errorf("%+v", fs)
 	}
 }
@@ -493,12 +493,12 @@ func TestSilentFollower(t *testing.T) {
 		began := time.Now()
 		r.join(record.Pos{Epoch: 1, Revision: 1})
 		synctest.Wait()
-		if fs := f.Followers(); !fs[0].Healthy {
+		if fs := f.Replicas(); !fs[0].Healthy {
 			t.Fatalf("%+v", fs)
 		}
 		<-f.Changed()
 		<-f.Changed() // silence alone triggers a notification
-		if fs := f.Followers(); fs[0].Healthy || !fs[0].Connected {
+		if fs := f.Replicas(); fs[0].Healthy || !fs[0].Connected {
 			t.Errorf("after %v: %+v", time.Since(began), fs)
 		}
 		if d := time.Since(began); d < 2*time.Second || d > 4*time.Second {
@@ -506,7 +506,7 @@ func TestSilentFollower(t *testing.T) {
 		}
 		r.sendAck(r.ack(1, 0))
 		synctest.Wait()
-		if fs := f.Followers(); !fs[0].Healthy {
+		if fs := f.Replicas(); !fs[0].Healthy {
 			t.Errorf("%+v", fs)
 		}
 		again := time.Now()

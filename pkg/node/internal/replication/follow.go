@@ -99,7 +99,7 @@ func Follow(ctx context.Context, cfg FollowConfig) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r := &replica{cfg: cfg, cancel: cancel, wakeAck: make(chan struct{}, 1), wakeApply: make(chan struct{}, 1), queue: make(chan entry, queuedAppends)}
-	err := r.follow(ctx)
+	err := r.replicate(ctx)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -132,7 +132,7 @@ type entry struct {
 	size int
 }
 
-func (r *replica) follow(ctx context.Context) error {
+func (r *replica) replicate(ctx context.Context) error {
 	state := r.cfg.Store.ElectionState()
 	if state.Promised > r.cfg.Epoch {
 		return &mvcc.PromisedError{Promised: state.Promised, Epoch: r.cfg.Epoch}

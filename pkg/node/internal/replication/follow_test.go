@@ -358,7 +358,7 @@ func TestPromiseEndsAcks(t *testing.T) {
 		if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
 			t.Fatal(err)
 		}
-		if got := f.Followers()[0].Receipt; got > es.Tail.Revision {
+		if got := f.Replicas()[0].Receipt; got > es.Tail.Revision {
 			t.Fatalf("revision %d was receipted, the promise was made with a tail of %d", got, es.Tail.Revision)
 		}
 		if err := r.follow(e, newLink(t, f, "r")).ended(); !errors.As(err, &promised) {
@@ -426,7 +426,7 @@ func TestRounds(t *testing.T) {
 			}
 		}
 		following.stop()
-		await(t, f, "a to leave", func(fs []Follower) bool { return !fs[0].Connected })
+		await(t, f, "a to leave", func(fs []Replica) bool { return !fs[0].Connected })
 		// a's earlier answers don't count in a new round.
 		if err := f.Round(t.Context(), func(refs []registry.NodeRef) bool {
 			if len(refs) > 1 || len(refs) == 1 && refs[0] != b.ref() {

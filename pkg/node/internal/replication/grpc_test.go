@@ -102,7 +102,7 @@ func TestStuckReaderOverGRPC(t *testing.T) {
 		f.Send(p.make(4, strings.Repeat("v", 100<<10)))
 	}
 	// The sender blocks somewhere after the first message.
-	await(t, f, "the follower", func(fs []Follower) bool { return len(fs) == 1 && fs[0].Connected })
+	await(t, f, "the follower", func(fs []Replica) bool { return len(fs) == 1 && fs[0].Connected })
 	stuck := time.AfterFunc(time.Minute, func() { panic("Close waits for a follower") })
 	defer stuck.Stop()
 	f.Close(errors.New("over"))
@@ -126,9 +126,9 @@ func benchmarkSend(b *testing.B, followers int) {
 	for n := range followers {
 		wg.Go(func() { drain(f, fmt.Sprint(n)) })
 	}
-	reached := func(rev record.Revision) func([]Follower) bool {
-		return func(fs []Follower) bool {
-			return len(fs) == followers && !slices.ContainsFunc(fs, func(x Follower) bool { return !x.Connected || x.Receipt < rev })
+	reached := func(rev record.Revision) func([]Replica) bool {
+		return func(fs []Replica) bool {
+			return len(fs) == followers && !slices.ContainsFunc(fs, func(x Replica) bool { return !x.Connected || x.Receipt < rev })
 		}
 	}
 	await(b, f, "all to follow", reached(1))

@@ -117,7 +117,7 @@ func (c *cluster) learn(n int) {
 func (c *cluster) commit() {
 	c.t.Helper()
 	best := record.Revision(0)
-	for _, f := range c.feed.Followers() {
+	for _, f := range c.feed.Replicas() {
 		best = max(best, f.Receipt)
 	}
 	if best <= record.Revision(len(c.committed)) {

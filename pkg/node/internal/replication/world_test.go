@@ -210,18 +210,18 @@ func (f *following) mustAgree() {
 }
 
 // await waits until the feed's replicas satisfy ok.
-func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
+func await(t testing.TB, f *Feed, what string, ok func([]Replica) bool) {
 	t.Helper()
 	limit := time.NewTimer(time.Minute) // reached only if the test fails
 	defer limit.Stop()
 	tick := time.NewTicker(testInterval) // health also depends on time
 	defer tick.Stop()
-	for !ok(f.Followers()) {
+	for !ok(f.Replicas()) {
 		select {
 		case <-f.Changed():
 		case <-tick.C:
 		case <-limit.C:
-			t.Fatalf("waiting for %s: %+v", what, f.Followers())
+			t.Fatalf("waiting for %s: %+v", what, f.Replicas())
 		}
 	}
 }
@@ -229,8 +229,8 @@ func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
 // awaitAck waits until n has acknowledged rev.
 func (n *node) awaitAck(f *Feed, rev record.Revision) {
 	n.t.Helper()
-	await(n.t, f, fmt.Sprintf("receipt of %d by %s", rev, n.id), func(fs []Follower) bool {
-		i := slices.IndexFunc(fs, func(x Follower) bool { return x.Ref == n.ref() })
+	await(n.t, f, fmt.Sprintf("receipt of %d by %s", rev, n.id), func(fs []Replica) bool {
+		i := slices.IndexFunc(fs, func(x Replica) bool { return x.Ref == n.ref() })
 		return i >= 0 && fs[i].Receipt >= rev
 	})
 }
