@@ -68,6 +68,17 @@ type Options struct {
 
 // Compactor makes passes over one cluster's bucket. Once, Plan and Run may be called from
 // any goroutine; passes of one Compactor never overlap.
+//
+// A pass has two halves. If the object log has grown enough since the newest snapshot, the pass merges the two into a
+// new snapshot. It then frees the chunks and older snapshots that two verified snapshots cover, unless the retention or
+// a pin keeps them.
+//
+// A pass stores no plan. It lists the bucket, decides by pure rules, and takes steps that are each safe alone, however
+// late they happen. So a Compactor may be killed or paused anywhere, and its lock only avoids duplicate work. Between
+// passes it keeps just what would be expensive to learn again, above all which snapshots it has verified.
+//
+// Once and Run take the lock, and need a cluster in the bucket. OnceUnlocked and Tidy apply the same rules to a history
+// that belongs to the caller.
 type Compactor struct {
 	o         Options
 	leaderID  string

@@ -102,7 +102,7 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 // doubtsLeader reports whether another elector leads, and that leader either doesn't answer this elector or can't reach
 // a node that this elector can reach. It makes no request to the bucket.
 func (e *Elector) doubtsLeader(ctx context.Context) bool {
-	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || e.standing(ctx).standsAside() {
+	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || e.ability(ctx).standsAside() {
 		return false
 	}
 	answer := e.asker.last.Load()

@@ -96,13 +96,13 @@ var decisions = []decision{
 	{"start", winner, given(startedLast(1)), "n1"},
 	{"id", winner, nil, "n2"},
 
-	{"blind", stands(standing{blindFor: blindLimit, steppedIn: true}), nil, true},
-	{"", stands(standing{blindFor: blindLimit - 1}), nil, false},
-	{"last-resort", stands(standing{own: unfitBy(fitness.Bucket, vacancyLimit)}), nil, false},
-	{"last-resort", stands(standing{own: unfitBy(fitness.Bucket, 0), steppedIn: true}), nil, false},
-	{"unfit", stands(standing{own: unfitBy(fitness.Bucket, 0)}), nil, true},
-	{"unfit", stands(standing{own: unfitBy(fitness.Network, 0)}), nil, true},
-	{"", stands(standing{own: unfitBy(fitness.Disk, 0)}), nil, false},
+	{"blind", stands(ability{blindFor: blindLimit, steppedIn: true}), nil, true},
+	{"", stands(ability{blindFor: blindLimit - 1}), nil, false},
+	{"last-resort", stands(ability{own: unfitBy(fitness.Bucket, vacancyLimit)}), nil, false},
+	{"last-resort", stands(ability{own: unfitBy(fitness.Bucket, 0), steppedIn: true}), nil, false},
+	{"unfit", stands(ability{own: unfitBy(fitness.Bucket, 0)}), nil, true},
+	{"unfit", stands(ability{own: unfitBy(fitness.Network, 0)}), nil, true},
+	{"", stands(ability{own: unfitBy(fitness.Disk, 0)}), nil, false},
 
 	{"only-leader-works", handsOver(reaching(true, "a"), reaching(false, "b", "c")), nil, false},
 	{"only-other-works", handsOver(reaching(false, "a", "b"), reaching(true, "c")), nil, true},
@@ -192,7 +192,7 @@ func winner(s *scene) any {
 	return choose(t.winners(), t.hint, s.cluster.Primary.NodeID).NodeId
 }
 
-func stands(s standing) func(*scene) any { return func(*scene) any { return s.standsAside() } }
+func stands(s ability) func(*scene) any { return func(*scene) any { return s.standsAside() } }
 
 func unfitBy(r fitness.Resource, unheard time.Duration) *peerpb.Vitals {
 	return &peerpb.Vitals{Unfit: &peerpb.Unfit{Resource: string(r)}, UnheardNanos: int64(unheard)}

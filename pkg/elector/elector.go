@@ -29,6 +29,17 @@ var errSuperseded = errors.New("elector: another elector became leader")
 
 // Elector competes for leadership, and runs elections while it leads. It keeps no durable state outside object storage,
 // so it can be killed at any point.
+//
+// Any number of electors run, and the one that holds the lock in the bucket leads. The lock relies on clocks, so it only
+// keeps electors out of each other's way. Safety comes from cluster.json: a new leader first rewrites that document,
+// which makes every later conditional write of its predecessor fail.
+//
+// Run repeats three steps. It waits until this elector is able to hold an election (lockRules), competes for the lock,
+// and then leads until it loses the lock or gives way. Everything about nodes and Primaries belongs to one such term, in
+// a value of type leader. Between terms the elector keeps only the newest version of cluster.json that it has seen, so that
+// it notices a bucket that was emptied or rolled back.
+//
+// While it waits for the lock, an elector challenges a leader that is on the smaller side of a partition.
 type Elector struct {
 	opt         Options
 	reg         *registry.Registry
@@ -39,7 +50,7 @@ type Elector struct {
 	leader      atomic.Pointer[leader]  // nil unless leading
 	blocked     atomic.Pointer[error]   // see Blocked
 	served      atomic.Bool             // this elector has led at least once
-	failedPolls chan standing           // from leader.notePoll to watchStanding
+	failedPolls chan ability            // from leader.notePoll to watchAbility
 }
 
 // New returns an Elector. Call Run to start it.
@@ -47,7 +58,7 @@ func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	e, keys := &Elector{opt: opt, failedPolls: make(chan standing)}, encryption.Of(opt.Store)
+	e, keys := &Elector{opt: opt, failedPolls: make(chan ability)}, encryption.Of(opt.Store)
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	var roundTrip func() time.Duration

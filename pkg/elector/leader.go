@@ -26,6 +26,14 @@ import (
 // leader is one term of the leading elector. Only its main loop, run, accesses object storage and holds elections. Each
 // node's conn has its own goroutines, which share the fields below mu. Only the main loop changes cluster, members,
 // nodes, their registrations and state, so it reads those without mu.
+//
+// The leader learns of the nodes from the bucket (poll), and opens a conn to each. Over it the node sends heartbeats, and
+// gets the cluster's state back. A Primary also gets its read lease that way.
+//
+// Each tick decides from a view, which is an immutable copy of all that knowledge, by the tables in rules.go. While the
+// view has a working Primary, the tick does nothing more. Otherwise the leader holds an election (attempt): it asks the
+// nodes to promise the next epoch, chooses among those whose history is long enough, and names the winner in
+// cluster.json. The winner learns that from the next state, like every other node.
 type leader struct {
 	e       *Elector
 	number  int64
@@ -133,7 +141,7 @@ func (l *leader) tick(ctx context.Context) error {
 	return l.elect(ctx)
 }
 
-// notePoll tells watchStanding how long the polls have failed, if an election is due.
+// notePoll tells watchAbility how long the polls have failed, if an election is due.
 func (l *leader) notePoll(ctx context.Context, began time.Time, err error) {
 	if !errors.Is(err, objectstore.ErrUnavailable) {
 		l.blindSince = time.Time{}
@@ -142,7 +150,7 @@ func (l *leader) notePoll(ctx context.Context, began time.Time, err error) {
 	l.blindSince = cmp.Or(l.blindSince, began)
 	if !l.view().hasPrimary() {
 		select {
-		case l.e.failedPolls <- standing{blindFor: time.Since(l.blindSince), pollErr: err}:
+		case l.e.failedPolls <- ability{blindFor: time.Since(l.blindSince), pollErr: err}:
 		case <-ctx.Done():
 		}
 	}

@@ -62,16 +62,16 @@ func (v *view) promisedNext() bool {
 	return v.anyNode(func(n contact) bool { return record.Epoch(n.state.GetPromisedEpoch()) == v.cluster.Epoch+1 })
 }
 
-// followed reports whether the Primary and its replicas outnumber the other nodes. A node with a
+// mostNodesFollow reports whether the Primary and its replicas outnumber the other nodes. A node with a
 // bad link to the Primary doesn't count, because it could not connect again.
-func (v *view) followed() bool {
-	followers := 0
+func (v *view) mostNodesFollow() bool {
+	replicas := 0
 	for _, s := range v.heard {
 		if record.Epoch(s.GetFollowingEpoch()) == v.cluster.Epoch && !s.GetVitals().GetLinks()[v.cluster.Primary.NodeID].GetBad() {
-			followers++
+			replicas++
 		}
 	}
-	return followers > 0 && 1+followers > len(v.heard)-followers
+	return replicas > 0 && 1+replicas > len(v.heard)-replicas
 }
 
 // lostByVoters reports whether the voters that follow no Primary are enough for an election.

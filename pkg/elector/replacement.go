@@ -68,7 +68,7 @@ func (s succession) reachedByMore() bool {
 	return !s.own.Grade.Unfit() && s.next.Rank().Grade == fitness.Fit && strands < s.own.Strands
 }
 
-func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.followed() }
+func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.mostNodesFollow() }
 
 // testSuccessorsFor is long enough for failing probes of the bucket to lower a node's rank.
 const testSuccessorsFor = 10 * time.Second

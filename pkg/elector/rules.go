@@ -58,7 +58,7 @@ var priorRules = rules[prior, action]{
 	{"untold", when(prior.untold, tell)},
 	{"just-told", when(prior.justTold, keep)},
 	{"failed", when(prior.answered, depose)},
-	{"followed", when(prior.followed, hold)},
+	{"followed", when(prior.mostNodesFollow, hold)},
 	{"lost", when(prior.lost, depose)},
 	{"silent", when(prior.leasesOver, depose)},
 }
@@ -118,10 +118,10 @@ var choiceRules = rules[pair, int]{
 }
 
 // lockRules decide whether an elector leaves the lock to the others. If none applies, it competes.
-var lockRules = rules[standing, action]{
-	{"blind", when(standing.blind, giveWay)},
-	{"last-resort", when(standing.lastResort, keep)},
-	{"unfit", when(standing.unfit, giveWay)},
+var lockRules = rules[ability, action]{
+	{"blind", when(ability.blind, giveWay)},
+	{"last-resort", when(ability.lastResort, keep)},
+	{"unfit", when(ability.unfit, giveWay)},
 }
 
 // sideRules decide whether the leader must hand over to a waiting elector. If none applies, it stays.

@@ -469,8 +469,8 @@ func TestViewOfTheNodes(t *testing.T) {
 			c.Durability.Voters = append(c.Durability.Voters, registry.NodeRef{NodeID: "z", Incarnation: "i"})
 		}
 		v := view{cluster: c, heard: heard}
-		if v.followed() != want.followed || v.lostByVoters() != want.lost {
-			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, v.followed(), v.lostByVoters(), want)
+		if v.mostNodesFollow() != want.followed || v.lostByVoters() != want.lost {
+			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, v.mostNodesFollow(), v.lostByVoters(), want)
 		}
 	}
 }

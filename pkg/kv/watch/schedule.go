@@ -19,14 +19,18 @@ const (
 
 // workQueue holds the lagging watches that wait for a worker. It is guarded by Hub.mu.
 //
-// Watches that need recent revisions go first, so that replays don't delay live events. First steps come next, so that
-// a client that has missed little waits for no round. The other two queues of replays take turns. So a client with one replay
-// doesn't wait for a whole round of another client's thousands, and neither client starves.
+// A lagging watch catches up in steps, and queues here before each step. It is a replay if it needs more than the recent
+// revisions. One client may start thousands of replays, and in a single queue every other watch would wait behind all
+// of them for each of its steps. So there are four queues, which a free worker tries in this order:
+//
+//  1. recent, so that replays never delay live events.
+//  2. first. A client that reconnects has usually missed little, and one step is all that its watch needs.
+//  3. lone and old, alternately. A client's only replay then gets every second step, and the thousands still advance.
 type workQueue struct {
 	more   sync.Cond
 	recent roundRobin
 	first  roundRobin // the first step of a stream's only replay
-	lone   roundRobin // replays that are the only watch of their lane
+	lone   roundRobin // later steps of a stream's only replay
 	old    roundRobin // all other replays
 
 	loneWentLast bool

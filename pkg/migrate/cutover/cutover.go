@@ -16,6 +16,16 @@ import (
 
 // Cutover is one run of a cutover. Any number may run at once, and each may be killed at any point.
 // Abort needs only Etcd and Store.
+//
+// At most one of etcd and the new cluster may ever take writes. Run first records its attempt in cluster.json, which
+// keeps a cluster from beginning in the bucket. While etcd still serves, it copies what it can, and waits for the nodes
+// that stand by. It then fences etcd with an alarm, copies the rest, and waits until etcd's members have stopped.
+//
+// The hand-over is one conditional write of cluster.json, after which the history is the cluster's. It has nothing to do
+// with the hand-over from one Primary to the next. Before that write, a failure aborts the attempt and frees etcd. The
+// abort is a conditional write of the same document, so only one of the two can succeed.
+//
+// A Cutover keeps nothing that a later run would need: that run reads the attempt from the bucket, and continues it.
 type Cutover struct {
 	Etcd     *remote.Client
 	Store    objectstore.Store

@@ -209,7 +209,8 @@ func (c *Importer) storeOutsideLog(ctx context.Context, records []record.Record)
 	return key, create(ctx, c.Store, key, body)
 }
 
-// create writes an object that has only one possible content.
+// create writes an object unless it exists, and retries transient errors. An existing object counts as success: an earlier
+// attempt may have written it and lost the answer. So the caller must ensure that all writers of key write the same body.
 func create(ctx context.Context, store objectstore.Store, key string, body []byte) (err error) {
 	for n := 1; ; n++ {
 		_, err = store.Put(ctx, key, body, objectstore.IfAbsent())

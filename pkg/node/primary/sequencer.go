@@ -208,5 +208,5 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	}
 	before := b.bytes
 	b.add(p, outcome{result: result, err: err}, change) // an error waits for the commit too: it also reveals the tentative state
-	t.space.unstored.Add(int64(b.bytes - before))       // throttle.admit refuses puts if too much waits for the disk
+	t.space.unstored.Add(int64(b.bytes - before))       // these bytes are not on the disk yet, but already count as used
 }

@@ -24,34 +24,34 @@ const (
 
 var errStandsAside = errors.New("another elector should lead")
 
-// standing is the input of lockRules: the evidence on whether this elector could hold an election.
-type standing struct {
+// ability is the input of lockRules: the evidence on whether this elector could hold an election.
+type ability struct {
 	own       *peerpb.Vitals // of the node in the same process, if there is one
 	blindFor  time.Duration  // how long the leader's polls have failed, if an election is due
 	pollErr   error          // the last of those failures
 	steppedIn bool           // the elector began to compete although it was unfit, less than lastResortFor ago
 }
 
-func (s standing) standsAside() bool { return lockRules.decide(s) == giveWay }
-func (s standing) blind() bool       { return s.blindFor >= blindLimit }
+func (s ability) standsAside() bool { return lockRules.decide(s) == giveWay }
+func (s ability) blind() bool       { return s.blindFor >= blindLimit }
 
-func (s standing) lastResort() bool {
+func (s ability) lastResort() bool {
 	return s.steppedIn || time.Duration(s.own.GetUnheardNanos()) >= vacancyLimit
 }
 
-func (s standing) unfit() bool {
+func (s ability) unfit() bool {
 	return s.own.GetUnfit() != nil && s.own.Unfit.Resource != string(fitness.Disk)
 }
 
-func (s standing) reason() error {
+func (s ability) reason() error {
 	if s.blind() {
 		return fmt.Errorf("%w: an election is due, and this elector can't read the bucket: %v", errStandsAside, s.pollErr)
 	}
 	return fmt.Errorf("%w: the network or the bucket works better on other machines", errStandsAside)
 }
 
-func (e *Elector) standing(ctx context.Context) standing {
-	return standing{own: e.ownState(ctx).GetVitals()}
+func (e *Elector) ability(ctx context.Context) ability {
+	return ability{own: e.ownState(ctx).GetVitals()}
 }
 
 // ownState returns the state of the node in this elector's process, or nil.
@@ -65,26 +65,26 @@ func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
 
 // competeWhileAble waits until lockRules let this elector compete for the lock, and competes until they don't.
 func (e *Elector) competeWhileAble(ctx context.Context) error {
-	first := e.standing(ctx)
+	first := e.ability(ctx)
 	for first.standsAside() {
 		if wait.ForTick(ctx, e.opt.RetryEvery) != nil {
 			break
 		}
-		first = e.standing(ctx)
+		first = e.ability(ctx)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel(nil)
-	wg.Go(func() { cancel(e.watchStanding(ctx, first.own.GetUnfit() != nil)) })
+	wg.Go(func() { cancel(e.watchAbility(ctx, first.own.GetUnfit() != nil)) })
 	err := e.compete(ctx)
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// watchStanding returns errStandsAside as soon as lockRules say so, or nil when ctx ends.
-func (e *Elector) watchStanding(ctx context.Context, beganUnfit bool) error {
+// watchAbility returns errStandsAside as soon as lockRules say so, or nil when ctx ends.
+func (e *Elector) watchAbility(ctx context.Context, beganUnfit bool) error {
 	for began := time.Now(); ; {
-		var s standing
+		var s ability
 		select {
 		case <-ctx.Done():
 			return nil
