@@ -25,8 +25,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/devcluster"
@@ -269,7 +269,7 @@ func (m *mixed) write(tenant string, ops ...*pb.RequestOp) {
 		req.Success = append(req.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: &pb.TxnRequest{Success: some}}})
 	}
 	after, size, stores := m.predict(ops)
-	wanted := int64(etcdmsg.Size(req))
+	wanted := int64(proto.Size(req))
 	for _, key := range m.keys.below(tenant) {
 		wanted += int64(len(key) + len(m.keys[key].value))
 	}
@@ -362,7 +362,7 @@ func (m *mixed) written(after keyspace, revision int64) {
 		if was, existed := m.watched[key]; ev.Kv.ModRevision != revision || existed != (ev.PrevKv != nil) || existed && !bytes.Equal(was.value, ev.PrevKv.Value) {
 			m.t.Fatalf("revision %d: the event of %s has revision %d, or a wrong previous value", revision, key, ev.Kv.ModRevision)
 		}
-		if m.watched[key] = (content{ev.Kv.Value, ev.Kv.Lease}); ev.Type == mvccpb.DELETE {
+		if m.watched[key] = (content{ev.Kv.Value, ev.Kv.Lease}); ev.Type == mvccpb.Event_DELETE {
 			delete(m.watched, key)
 		}
 	}

@@ -100,11 +100,11 @@ func TestLeaseSurvivesRestart(t *testing.T) {
 	c, conn = begin(t, dir)
 	defer end(t, c, conn)
 	next := watchFrom(t, conn, "event", rev)
-	if ev := next(); ev.Type != mvccpb.PUT || ev.Kv.Lease != l.ID {
+	if ev := next(); ev.Type != mvccpb.Event_PUT || ev.Kv.Lease != l.ID {
 		t.Fatal(ev)
 	}
 	ev := next()
-	if ev.Type != mvccpb.DELETE || ev.PrevKv == nil || string(ev.PrevKv.Value) != "v" || ev.Kv.ModRevision <= rev {
+	if ev.Type != mvccpb.Event_DELETE || ev.PrevKv == nil || string(ev.PrevKv.Value) != "v" || ev.Kv.ModRevision <= rev {
 		t.Fatal(ev)
 	}
 }

@@ -96,7 +96,7 @@ func makeTenants(t testing.TB, a pb.AuthClient) {
 	do(a.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}))
 	for _, name := range tenants {
 		do(a.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name}))
-		own := &authpb.Permission{PermType: authpb.READWRITE, Key: []byte(name + "/"), RangeEnd: []byte(name + "0")}
+		own := &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte(name + "/"), RangeEnd: []byte(name + "0")}
 		do(a.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: name, Perm: own}))
 		do(a.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Options: &authpb.UserAddOptions{NoPassword: true}}))
 		do(a.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name}))

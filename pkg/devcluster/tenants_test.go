@@ -13,8 +13,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -24,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/history/restore"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -169,7 +168,7 @@ func use(ctx context.Context, conn *grpc.ClientConn, from, to string, lease int6
 	note("compare")(kv.Txn(ctx, &pb.TxnRequest{Compare: []*pb.Compare{{Key: key, RangeEnd: end}}}))
 	note("compare in a nested transaction")(kv.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{
 		RequestTxn: &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}}}}}}))
-	note("stream")(nil, firstAnswer(ctx, conn, "/etcdserverpb.KV/RangeStream", &pb.RangeRequest{Key: key, RangeEnd: end}, &pb.ResponseOp{}))
+	note("stream")(nil, firstAnswer(ctx, conn, "/etcdserverpb.KV/RangeStream", &pb.RangeRequest{Key: key, RangeEnd: end}, &pb.RangeStreamResponse{}))
 	var w pb.WatchResponse
 	err := firstAnswer(ctx, conn, "/etcdserverpb.Watch/Watch", &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: 1}}}, &w)
@@ -183,13 +182,11 @@ func use(ctx context.Context, conn *grpc.ClientConn, from, to string, lease int6
 		return out
 	}
 	note("put with a lease")(kv.Put(ctx, &pb.PutRequest{Key: key, Lease: lease}))
-	locks, name := v3lockpb.NewLockClient(conn), []byte(strings.TrimSuffix(from, "/")+"/lock")
-	lock, err := locks.Lock(ctx, &v3lockpb.LockRequest{Name: name, Lease: lease})
-	note("lock")(lock, err)
-	note("unlock")(locks.Unlock(ctx, &v3lockpb.UnlockRequest{Key: fmt.Appendf(nil, "%s/%x", name, lease)}))
-	elections := v3electionpb.NewElectionClient(conn)
-	note("campaign")(elections.Campaign(ctx, &v3electionpb.CampaignRequest{Name: name, Lease: lease}))
-	note("who leads")(elections.Leader(ctx, &v3electionpb.LeaderRequest{Name: name}))
+	name := []byte(strings.TrimSuffix(from, "/") + "/lock")
+	out["lock"] = conn.Invoke(ctx, "/v3lockpb.Lock/Lock", &lockpb.LockRequest{Name: name, Lease: lease}, &lockpb.LockResponse{})
+	out["unlock"] = conn.Invoke(ctx, "/v3lockpb.Lock/Unlock", &lockpb.UnlockRequest{Key: fmt.Appendf(nil, "%s/%x", name, lease)}, &lockpb.UnlockResponse{})
+	out["campaign"] = conn.Invoke(ctx, "/v3electionpb.Election/Campaign", &lockpb.CampaignRequest{Name: name, Lease: lease}, &lockpb.CampaignResponse{})
+	out["who leads"] = conn.Invoke(ctx, "/v3electionpb.Election/Leader", &lockpb.LeaderRequest{Name: name}, &lockpb.LeaderResponse{})
 	note("delete")(kv.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: key, RangeEnd: end}))
 	_, _ = leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease})
 	return out

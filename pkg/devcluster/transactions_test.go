@@ -57,7 +57,7 @@ func TestManyKeysAtOnce(t *testing.T) {
 				if was != value[key] {
 					t.Fatalf("node-%d: %s of %s was %q, not %q", i+1, ev.Type, key, was, value[key])
 				}
-				if value[key] = string(ev.Kv.Value); ev.Type == mvccpb.DELETE && was == "" {
+				if value[key] = string(ev.Kv.Value); ev.Type == mvccpb.Event_DELETE && was == "" {
 					t.Fatalf("node-%d: %s was deleted twice", i+1, key)
 				}
 				if len(revisions) == 0 || revisions[len(revisions)-1] != ev.Kv.ModRevision {

@@ -6,8 +6,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -16,7 +16,7 @@ import (
 type entry struct {
 	place
 	filler bool
-	kv     mvccpb.KeyValue
+	kv     *mvccpb.KeyValue
 }
 
 // cancelCheckInterval is the number of entries read between checks for cancellation.
@@ -30,12 +30,13 @@ func (f *File) places(ctx context.Context, fn func(p place, filler bool)) error 
 // entries calls fn for each entry up to the given revision, in order. An entry is valid only until fn returns.
 func (f *File) entries(ctx context.Context, to record.Revision, fn func(*entry) error) error {
 	var e entry
+	kv := new(mvccpb.KeyValue)
 	err := f.scan(ctx, func(p place, v []byte) error {
 		if p.revision > to {
 			return errStop
 		}
-		e = entry{place: p, filler: len(v) == 0}
-		if err := etcdmsg.Unmarshal(v, &e.kv); err != nil {
+		e = entry{place: p, filler: len(v) == 0, kv: kv}
+		if err := proto.Unmarshal(v, e.kv); err != nil {
 			return corrupt(p.String(), "its value: %w", err)
 		}
 		if err := e.check(); err != nil {

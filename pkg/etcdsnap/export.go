@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"io"
 	"io/fs"
 	"os"
@@ -144,7 +145,7 @@ func (e *export) all(ctx context.Context, src Source, progress func(records, of 
 
 func (e *export) add(r *record.Record) error {
 	e.summary.Revision = r.Revision
-	ent := entry{place: place{revision: r.Revision, sub: int64(r.Sub), tombstone: r.Deleted}}
+	ent := entry{place: place{revision: r.Revision, sub: int64(r.Sub), tombstone: r.Deleted}, kv: new(mvccpb.KeyValue)}
 	switch {
 	case r.DEK != 0:
 		return unsupported(ent.String(), "the value of key %q is encrypted", r.Key)

@@ -202,7 +202,7 @@ func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[i
 		for _, ev := range resp.Events {
 			// Read the key instead of using the event's previous value, which has no lease in kine.
 			was, err := f.kv.Range(ctx, &pb.RangeRequest{Key: ev.Kv.Key, Revision: int64(f.revision)})
-			if err != nil || ev.Type != mvccpb.DELETE || len(was.Kvs) == 0 || was.Kvs[0].Lease == 0 {
+			if err != nil || ev.Type != mvccpb.Event_DELETE || len(was.Kvs) == 0 || was.Kvs[0].Lease == 0 {
 				return false
 			}
 			leases[was.Kvs[0].Lease], seen = true, record.Revision(ev.Kv.ModRevision)

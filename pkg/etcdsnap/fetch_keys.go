@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -61,7 +61,7 @@ func (f *fetch) keys(ctx context.Context, from, to string) error {
 		counted = max(counted, resp.Count) // the Count of a later page covers only the remaining keys
 		before, size := len(f.taken), 0
 		for _, kv := range resp.Kvs {
-			size += etcdmsg.Size(kv)
+			size += proto.Size(kv)
 			if err := f.take(kv); err != nil {
 				return err
 			}
@@ -125,7 +125,7 @@ func (f *fetch) take(kv *mvccpb.KeyValue) error {
 		f.held[kv.Lease] = kv.Key
 	}
 	// Sub-revisions only need to be unique, because their order is irrelevant in compacted history.
-	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: int64(len(f.taken))}, kv: *kv}
+	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: int64(len(f.taken))}, kv: kv}
 	if e.revision > f.revision {
 		return unsupported(e.String(), "key %q is newer than the requested revision %d: the server can't read past revisions", kv.Key, f.revision)
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -35,7 +35,7 @@ func (d *database) write(t testing.TB) string {
 	for _, e := range d.entries {
 		var v []byte
 		if !e.filler {
-			v, err = etcdmsg.Marshal(&e.kv)
+			v, err = proto.Marshal(e.kv)
 			check(t, err)
 		}
 		check(t, db.put(bucketKey, e.bytes(), v))
@@ -75,13 +75,13 @@ func check(t testing.TB, err error) {
 }
 
 func putAt(rev, sub int64, key, value string, create, version, lease int64) entry {
-	return entry{place: place{revision: record.Revision(rev), sub: sub}, kv: mvccpb.KeyValue{
+	return entry{place: place{revision: record.Revision(rev), sub: sub}, kv: &mvccpb.KeyValue{
 		Key: []byte(key), Value: []byte(value), CreateRevision: create, ModRevision: rev, Version: version, Lease: lease,
 	}}
 }
 
 func deleteAt(rev, sub int64, key string) entry {
-	return entry{place: place{revision: record.Revision(rev), sub: sub, tombstone: true}, kv: mvccpb.KeyValue{Key: []byte(key)}}
+	return entry{place: place{revision: record.Revision(rev), sub: sub, tombstone: true}, kv: &mvccpb.KeyValue{Key: []byte(key)}}
 }
 
 // convert opens a file and converts all of it.

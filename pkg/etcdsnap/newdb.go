@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -106,7 +106,7 @@ func (d *newDB) put(bucket, k, v []byte) error {
 }
 
 func (d *newDB) putEntry(e *entry) error {
-	v, err := etcdmsg.Marshal(&e.kv)
+	v, err := proto.Marshal(e.kv)
 	if err != nil {
 		return fmt.Errorf("etcdsnap: %v: %w", e.place, err)
 	}

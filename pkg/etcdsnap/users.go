@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	bolt "go.etcd.io/bbolt"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -103,25 +103,29 @@ func (e *export) writeUsers() error {
 	if e.users.Enabled() {
 		on = []byte{1}
 	}
-	put := func(bucket []byte, name string, m etcdmsg.Message) error {
+	put := func(bucket []byte, name string, value []byte) error {
 		if len(name) > bolt.MaxKeySize { // earlier versions accepted such names
 			return unsupported("", "the user or role %.50q… has a name of %d bytes, and etcd's files hold at most %d: delete it", name, len(name), bolt.MaxKeySize)
 		}
-		b, err := etcdmsg.Marshal(m)
-		if err != nil {
-			return err
-		}
-		return e.db.put(bucket, []byte(name), b)
+		return e.db.put(bucket, []byte(name), value)
 	}
 	for _, name := range e.users.Users() {
 		e.summary.Users++
-		if err := put(bucketUsers, name, e.users.User(name)); err != nil {
+		b, err := auth.EncodeUser(e.users.User(name))
+		if err != nil {
+			return err
+		}
+		if err := put(bucketUsers, name, b); err != nil {
 			return err
 		}
 	}
 	for _, name := range e.users.Roles() {
 		e.summary.Roles++
-		if err := put(bucketRoles, name, e.users.Role(name)); err != nil {
+		b, err := proto.Marshal(e.users.Role(name))
+		if err != nil {
+			return err
+		}
+		if err := put(bucketRoles, name, b); err != nil {
 			return err
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -14,8 +14,8 @@ import (
 // TestUsersGoBothWays checks that users and roles survive an export and an import, except for the secret, which etcd
 // doesn't store.
 func TestUsersGoBothWays(t *testing.T) {
-	encoded := func(m etcdmsg.Message) []byte {
-		b, err := etcdmsg.Marshal(m)
+	encoded := func(m proto.Message) []byte {
+		b, err := proto.Marshal(m)
 		check(t, err)
 		return b
 	}
@@ -23,7 +23,7 @@ func TestUsersGoBothWays(t *testing.T) {
 		"root": encoded(&authpb.User{Name: []byte("root"), Password: []byte("hash"), Roles: []string{"root"}}),
 		"joe":  encoded(&authpb.User{Name: []byte("joe"), Roles: []string{"r"}, Options: &authpb.UserAddOptions{NoPassword: true}}),
 	}
-	roles := map[string][]byte{"r": encoded(&authpb.Role{Name: []byte("r"), KeyPermission: []*authpb.Permission{{Key: []byte("k"), RangeEnd: []byte("l"), PermType: authpb.READWRITE}}})}
+	roles := map[string][]byte{"r": encoded(&authpb.Role{Name: []byte("r"), KeyPermission: []*authpb.Permission{{Key: []byte("k"), RangeEnd: []byte("l"), PermType: authpb.Permission_READWRITE}}})}
 	recs, err := auth.Import(2, true, 9, users, roles)
 	check(t, err)
 	want := auth.New()
@@ -47,14 +47,14 @@ func TestUsersGoBothWays(t *testing.T) {
 		}
 	}
 	if !got.Enabled() || got.Revision() != 9 || got.CanSign() || !reflect.DeepEqual(got.Users(), want.Users()) ||
-		!reflect.DeepEqual(got.User("joe"), want.User("joe")) || !reflect.DeepEqual(got.User("root"), want.User("root")) || !reflect.DeepEqual(got.Role("r"), want.Role("r")) {
+		!proto.Equal(got.User("joe"), want.User("joe")) || !proto.Equal(got.User("root"), want.User("root")) || !proto.Equal(got.Role("r"), want.Role("r")) {
 		t.Errorf("%+v became %+v", want, got)
 	}
 }
 
 // TestQuotasGoBothWays checks that quotas survive an export and an import, although etcd doesn't support them.
 func TestQuotasGoBothWays(t *testing.T) {
-	role, err := etcdmsg.Marshal(&authpb.Role{Name: []byte("tenant")})
+	role, err := proto.Marshal(&authpb.Role{Name: []byte("tenant")})
 	check(t, err)
 	recs, err := auth.Import(2, false, 3, nil, map[string][]byte{"tenant": role})
 	check(t, err)

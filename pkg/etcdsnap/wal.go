@@ -13,8 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
 )
 
 // CheckMember checks whether a member's own database, opened from path, is up to date. etcd acknowledges a write once
@@ -180,9 +179,13 @@ func parseFields(b []byte) (fields [5]wireField, err error) {
 
 // isWrite reports whether a Raft entry may change keys, leases, users or roles.
 func isWrite(data []byte) bool {
-	var r pb.InternalRaftRequest
-	if etcdmsg.Unmarshal(data, &r) != nil { // a request of the v2 API
+	const v2Method = 2 // only requests of the v2 API have this field, and their other fields mean something else
+	if fields, err := parseFields(data); err != nil || fields[v2Method].bytes != nil {
 		return false
+	}
+	var r pb.InternalRaftRequest
+	if proto.Unmarshal(data, &r) != nil {
+		return true // etcd before 3.7 applies a request with a name that isn't UTF-8
 	}
 	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseGrant != nil || r.LeaseRevoke != nil ||
 		r.AuthEnable != nil || r.AuthDisable != nil || r.AuthUserAdd != nil || r.AuthUserDelete != nil ||

@@ -30,6 +30,15 @@ func TestPendingWrites(t *testing.T) {
 	}
 }
 
+func TestRequestsOfOlderEtcds(t *testing.T) {
+	const (
+		v2Sync      = "\x08\x01\x12\x04SYNC\x1a\x00\x22\x00\x28\x00" // its empty value is in the field of v3's put
+		putByLatin1 = "\x22\x00\xa2\x06\x03\x12\x01\xe4"             // the header names the user
+	)
+	testutil.Equal(t, "a sync of the v2 API is a write", isWrite([]byte(v2Sync)), false)
+	testutil.Equal(t, "a put by a user whose name isn't UTF-8 is a write", isWrite([]byte(putByLatin1)), true)
+}
+
 func TestOlderVersionsAreExplained(t *testing.T) {
 	for version, want := range map[string]struct{ v2, cleanStop bool }{"3.4.0": {true, true}, "3.5.0": {v2: true}, "3.6.0": {}} {
 		dir := t.TempDir()

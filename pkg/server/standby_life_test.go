@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
@@ -124,7 +124,7 @@ func (f *life) addRevision() {
 	f.counter++
 	n := 1 + f.random.IntN(3)
 	name := fmt.Sprint("name-", n)
-	user, err := etcdmsg.Marshal(&authpb.User{Name: []byte(name)})
+	user, err := proto.Marshal(&authpb.User{Name: []byte(name)})
 	f.lan.must(err)
 	choices := []record.Record{
 		{Key: []byte(name), Value: fmt.Append(nil, f.counter)},

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 )
 
 // liar is an in-memory store that falsifies its responses.
@@ -24,8 +25,7 @@ func (s *liar) Range(_ context.Context, r *pb.RangeRequest, _ ...grpc.CallOption
 	resp := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: s.rev}}
 	for _, kv := range s.kvs {
 		if k := string(kv.Key); k == string(r.Key) || len(r.RangeEnd) > 0 && k >= string(r.Key) && k < string(r.RangeEnd) {
-			c := *kv
-			resp.Kvs = append(resp.Kvs, &c)
+			resp.Kvs = append(resp.Kvs, proto.CloneOf(kv))
 		}
 	}
 	resp.Count = int64(len(resp.Kvs))

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 )
 
 // listers is how many clients list at once. Each asks for 1.5 % of the keys.
@@ -16,7 +17,7 @@ const listers = 64
 // listAtOnce lets many clients ask one node for a large answer at the same moment, and watches the node's memory.
 func (l *clusterRun) listAtOnce(ctx context.Context) (string, error) {
 	keys := max(1, l.keys*15/1000)
-	req, err := (&pb.RangeRequest{Key: []byte(largePrefix), RangeEnd: end(largePrefix), Limit: int64(keys)}).Marshal()
+	req, err := proto.Marshal(&pb.RangeRequest{Key: []byte(largePrefix), RangeEnd: end(largePrefix), Limit: int64(keys)})
 	if err != nil {
 		return "", err
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 )
 
 // A page of a list has kube-apiserver's 10,000 objects, or fewer if they are very large.
@@ -22,12 +23,12 @@ func (c *controlPlane) list(ctx context.Context, server int, revision int64) (si
 	for _, r := range c.cached() {
 		seen := listed{last: []byte(r.prefix()), more: true}
 		for seen.more {
-			req, err := (&pb.RangeRequest{
+			req, err := proto.Marshal(&pb.RangeRequest{
 				Key:      append(seen.last, 0),
 				RangeEnd: end(r.prefix()),
 				Limit:    int64(min(pageObjects, largestPage/r.size)),
 				Revision: revision,
-			}).Marshal()
+			})
 			if err != nil {
 				return 0, err
 			}

@@ -15,6 +15,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 )
 
 // A fleetClient counts the events of one stream as they arrive. gRPC's client would keep each response whole, which for
@@ -59,7 +60,7 @@ func (c fleetClient) requests() (body []byte, _ error) {
 		return json.Marshal(map[string]any{"create_request": c.watch})
 	}
 	for _, w := range append([]*pb.WatchCreateRequest{c.watch}, c.more...) {
-		message, err := (&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: w}}).Marshal()
+		message, err := proto.Marshal(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: w}})
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 )
 
 // TestPods fails if another version of the exemplar no longer matches the variations.
@@ -96,7 +97,7 @@ func FuzzPageCodec(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second, value []byte, more bool) {
 		_ = pageCodec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(value)}, &listed{}) // must not panic
 		kvs := []*mvccpb.KeyValue{{Key: first, Value: value, Version: 1}, {Key: second, Value: value, Version: 1}}
-		page, err := (&pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 7}, Kvs: kvs, More: more, Count: 9}).Marshal()
+		page, err := proto.Marshal(&pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 7}, Kvs: kvs, More: more, Count: 9})
 		if err != nil {
 			t.Fatal(err)
 		}

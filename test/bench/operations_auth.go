@@ -33,10 +33,10 @@ var authOperations = slices.Concat(
 			s.repeat(10, func(int) { call(s, s.auth.RoleGrantPermission, grantOf(tenant, s.anyShard())) })
 		})},
 		{"Put with many permissions", as(tenant, func(s *session) {
-			s.putEach(several(s.part(200), func() []byte { return s.newKeys(s.anyShard(), 1)[0] }), pb.PutRequest{})
+			s.putEach(several(s.part(200), func() []byte { return s.newKeys(s.anyShard(), 1)[0] }), &pb.PutRequest{})
 		})},
 		{"Range gets with many permissions", as(tenant, func(s *session) {
-			s.gets(keysOf(s.write(s.puts(s.newKeys(s.anyShard(), 10)))), pb.RangeRequest{})
+			s.gets(keysOf(s.write(s.puts(s.newKeys(s.anyShard(), 10)))), &pb.RangeRequest{})
 		})},
 		{"Txn across many permissions", as(tenant, countsAcrossShards)},
 		{"Watch across many permissions", as(tenant, watchesAcrossShards)},
@@ -46,7 +46,7 @@ var authOperations = slices.Concat(
 const tenant, password = "tenant", "bench"
 
 func grantOf(role string, in span) *pb.AuthRoleGrantPermissionRequest {
-	return &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: &authpb.Permission{PermType: authpb.READWRITE, Key: in.key, RangeEnd: in.end}}
+	return &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: in.key, RangeEnd: in.end}}
 }
 
 func roleLife(s *session) []func() {

@@ -35,7 +35,7 @@ var coordinationOperations = slices.Concat(
 		{"LeaseTimeToLive", func(s *session) { s.timesToLive(s.part(100), 0) }},
 		{"LeaseTimeToLive with many keys", func(s *session) { s.timesToLive(10, s.part(12)) }},
 		{"LeaseRevoke with many keys", revokesKeys},
-		{"Put with a lease", func(s *session) { s.putEach(s.newKeys(s.scratch(), s.part(200)), pb.PutRequest{Lease: s.newLease()}) }},
+		{"Put with a lease", func(s *session) { s.putEach(s.newKeys(s.scratch(), s.part(200)), &pb.PutRequest{Lease: s.newLease()}) }},
 		{"Lock with many waiters' keys", locksBeforeMany},
 	},
 	inTurns(200, leaseLife, "LeaseGrant", "LeaseRevoke"),

@@ -84,7 +84,7 @@ func (s *session) commit(ops []*pb.RequestOp) (events []*mvccpb.Event) {
 			continue
 		}
 		key := op.GetRequestDeleteRange().Key
-		events = append(events, &mvccpb.Event{Type: mvccpb.DELETE, Kv: &keyValue{Key: key, ModRevision: s.revision}, PrevKv: s.byKey[string(key)]})
+		events = append(events, &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: &keyValue{Key: key, ModRevision: s.revision}, PrevKv: s.byKey[string(key)]})
 		delete(s.byKey, string(key))
 	}
 	return events

@@ -16,14 +16,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/protoadapt"
 )
 
 // gatewayPaths has every method of etcd's generated services, by its full name, with its path in the JSON gateway.
 var gatewayPaths = sync.OnceValue(func() map[string]string {
 	paths := map[string]string{}
-	for _, inFile := range []any{&pb.RangeRequest{}, &v3lockpb.LockRequest{}, &v3electionpb.LeaderRequest{}} {
-		services := messageOf(inFile).ProtoReflect().Descriptor().ParentFile().Services()
+	for _, inFile := range []proto.Message{&pb.RangeRequest{}, &v3lockpb.LockRequest{}, &v3electionpb.LeaderRequest{}} {
+		services := inFile.ProtoReflect().Descriptor().ParentFile().Services()
 		for i := range services.Len() {
 			for j := range services.Get(i).Methods().Len() {
 				m := services.Get(i).Methods().Get(j)
@@ -35,9 +34,7 @@ var gatewayPaths = sync.OnceValue(func() map[string]string {
 	return paths
 })
 
-func messageOf(m any) proto.Message { return protoadapt.MessageV2Of(m.(protoadapt.MessageV1)) }
-
-// fromJSON accepts the fields that etcd 3.7 has added.
+// fromJSON accepts the fields that a later etcd adds.
 var fromJSON = protojson.UnmarshalOptions{DiscardUnknown: true}
 
 // jsonClient makes gRPC's calls through the JSON gateway. Streams use HTTP/2, because etcd stops reading a request of
@@ -78,7 +75,7 @@ func (c *jsonClient) post(ctx context.Context, by *http.Transport, method, token
 }
 
 func (c *jsonClient) call(ctx context.Context, method, token string, req, resp any) error {
-	text, err := protojson.Marshal(messageOf(req))
+	text, err := protojson.Marshal(req.(proto.Message))
 	if err != nil {
 		return err
 	}
@@ -90,7 +87,7 @@ func (c *jsonClient) call(ctx context.Context, method, token string, req, resp a
 	if text, err = io.ReadAll(body); err != nil {
 		return err
 	}
-	return fromJSON.Unmarshal(text, messageOf(resp))
+	return fromJSON.Unmarshal(text, resp.(proto.Message))
 }
 
 // stream opens a stream that lasts as long as ctx.
@@ -113,7 +110,7 @@ type jsonStream struct {
 }
 
 func (s *jsonStream) SendMsg(m any) error {
-	text, err := protojson.Marshal(messageOf(m))
+	text, err := protojson.Marshal(m.(proto.Message))
 	if err == nil {
 		_, err = s.requests.Write(append(text, '\n'))
 	}
@@ -134,5 +131,5 @@ func (s *jsonStream) RecvMsg(m any) error {
 	if line.Error != nil {
 		return fmt.Errorf("the stream failed: %s", line.Error)
 	}
-	return fromJSON.Unmarshal(line.Result, messageOf(m))
+	return fromJSON.Unmarshal(line.Result, m.(proto.Message))
 }

@@ -9,31 +9,31 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 )
 
 // readOperations leave the filled store as it is.
 var readOperations = slices.Concat(
-	nowAndThen("Range gets", func(s *session, v view) { s.gets(v.kvs, pb.RangeRequest{Revision: v.revision}) }),
+	nowAndThen("Range gets", func(s *session, v view) { s.gets(v.kvs, &pb.RangeRequest{Revision: v.revision}) }),
 	nowAndThen("Range gets of absent keys", absentGets),
 	nowAndThen("Range short lists", shortLists),
-	nowAndThen("Range whole list", func(s *session, v view) { s.lists(1, pb.RangeRequest{Revision: v.revision}, v.kvs) }),
+	nowAndThen("Range whole list", func(s *session, v view) { s.lists(1, &pb.RangeRequest{Revision: v.revision}, v.kvs) }),
 	nowAndThen("Range keys only", keysOnly),
 	nowAndThen("Range pages", pages),
-	nowAndThen("Range counts", func(s *session, v view) { s.lists(10, pb.RangeRequest{Revision: v.revision, CountOnly: true}, nil) }),
+	nowAndThen("Range counts", func(s *session, v view) { s.lists(10, &pb.RangeRequest{Revision: v.revision, CountOnly: true}, nil) }),
 	nowAndThen("Range sorted by value", sortedBy(pb.RangeRequest_VALUE, func(a, b *keyValue) int { return bytes.Compare(a.Value, b.Value) })),
 	nowAndThen("Range filtered by revisions", filtered),
 	nowAndThen("RangeStream whole list", streamedList),
 	nowAndThen("Txn of gets", txnsOfGets),
 	[]operation{
-		{"Range gets of one transaction's keys at an old revision", func(s *session) { s.gets(s.inOneTxn, pb.RangeRequest{Revision: s.old}) }},
-		{"Range serializable gets", func(s *session) { s.gets(s.now, pb.RangeRequest{Serializable: true}) }},
+		{"Range gets of one transaction's keys at an old revision", func(s *session) { s.gets(s.inOneTxn, &pb.RangeRequest{Revision: s.old}) }},
+		{"Range serializable gets", func(s *session) { s.gets(s.now, &pb.RangeRequest{Serializable: true}) }},
 		{"Range sorted by key", now(sortedBy(pb.RangeRequest_KEY, func(a, b *keyValue) int { return bytes.Compare(a.Key, b.Key) }))},
 		{"Range sorted by version", now(sortedBy(pb.RangeRequest_VERSION, func(a, b *keyValue) int { return cmp.Compare(a.Version, b.Version) }))},
 		{"Range sorted by creation", now(sortedBy(pb.RangeRequest_CREATE, func(a, b *keyValue) int { return cmp.Compare(a.CreateRevision, b.CreateRevision) }))},
 		{"Range sorted by change", now(sortedBy(pb.RangeRequest_MOD, func(a, b *keyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) }))},
-		{"Txn that compares all versions", comparesAll(pb.Compare{Target: pb.Compare_VERSION, Result: pb.Compare_GREATER, TargetUnion: &pb.Compare_Version{}})},
-		{"Txn that compares all values", comparesAll(pb.Compare{Target: pb.Compare_VALUE, Result: pb.Compare_NOT_EQUAL, TargetUnion: &pb.Compare_Value{Value: []byte("other")}})},
+		{"Txn that compares all versions", comparesAll(&pb.Compare{Target: pb.Compare_VERSION, Result: pb.Compare_GREATER, TargetUnion: &pb.Compare_Version{}})},
+		{"Txn that compares all values", comparesAll(&pb.Compare{Target: pb.Compare_VALUE, Result: pb.Compare_NOT_EQUAL, TargetUnion: &pb.Compare_Value{Value: []byte("other")}})},
 		{"Watch replay", replays(false)},
 		{"Watch replay with previous values", replays(true)},
 		{"Watch replay of one key", replaysOneKey},
@@ -47,9 +47,9 @@ var readOperations = slices.Concat(
 
 // writeOperations write outside the filled range. Those that compact come last.
 var writeOperations = []operation{
-	{"Put of new keys", func(s *session) { s.putEach(s.newKeys(s.scratch(), s.part(200)), pb.PutRequest{}) }},
-	{"Put with previous values", func(s *session) { s.putEach(s.existing(s.scratch(), s.part(200)), pb.PutRequest{PrevKv: true}) }},
-	{"Put that keeps the value", func(s *session) { s.putEach(s.existing(s.scratch(), s.part(200)), pb.PutRequest{IgnoreValue: true}) }},
+	{"Put of new keys", func(s *session) { s.putEach(s.newKeys(s.scratch(), s.part(200)), &pb.PutRequest{}) }},
+	{"Put with previous values", func(s *session) { s.putEach(s.existing(s.scratch(), s.part(200)), &pb.PutRequest{PrevKv: true}) }},
+	{"Put that keeps the value", func(s *session) { s.putEach(s.existing(s.scratch(), s.part(200)), &pb.PutRequest{IgnoreValue: true}) }},
 	{"Txn that compares and puts", comparesAndPuts},
 	{"Txn of many puts", func(s *session) { ops := s.puts(s.newKeys(s.scratch(), s.part(10))); s.timed(func() { s.write(ops) }) }},
 	{"DeleteRange of single keys", deletesEach},
@@ -78,11 +78,11 @@ func nowAndThen(name string, read func(*session, view)) []operation {
 	return []operation{{name, now(read)}, {name + " at an old revision", func(s *session) { read(s, view{s.old, s.past}) }}}
 }
 
-func (s *session) gets(of []*keyValue, r pb.RangeRequest) {
+func (s *session) gets(of []*keyValue, r *pb.RangeRequest) {
 	s.repeat(s.part(50), func(int) {
 		kv := s.oneOf(of)
 		r.Key = kv.Key
-		s.wantKeys(call(s, s.kv.Range, &r).GetKvs(), kv)
+		s.wantKeys(call(s, s.kv.Range, r).GetKvs(), kv)
 	})
 }
 
@@ -102,10 +102,10 @@ func shortLists(s *session, v view) {
 }
 
 // lists times n requests for the whole filled range, which has as many keys now as at the old revision.
-func (s *session) lists(n int, r pb.RangeRequest, want []*keyValue) {
+func (s *session) lists(n int, r *pb.RangeRequest, want []*keyValue) {
 	r.Key, r.RangeEnd = allData.key, allData.end
 	s.repeat(n, func(int) {
-		resp := call(s, s.kv.Range, &r)
+		resp := call(s, s.kv.Range, r)
 		s.wantKeys(resp.GetKvs(), want...)
 		s.want("count", int(resp.GetCount()), s.n)
 	})
@@ -116,10 +116,10 @@ func (s *session) wantCount(in span, n int) {
 }
 
 func keysOnly(s *session, v view) {
-	s.lists(1, pb.RangeRequest{Revision: v.revision, KeysOnly: true}, mapped(v.kvs, func(kv *keyValue) *keyValue {
-		bare := *kv
+	s.lists(1, &pb.RangeRequest{Revision: v.revision, KeysOnly: true}, mapped(v.kvs, func(kv *keyValue) *keyValue {
+		bare := proto.CloneOf(kv)
 		bare.Value = nil
-		return &bare
+		return bare
 	}))
 }
 
@@ -151,29 +151,25 @@ func sortedBy(target pb.RangeRequest_SortTarget, compare func(a, b *keyValue) in
 // filtered asks for the tenth of the keys that changed last, except those that were created last.
 func filtered(s *session, v view) {
 	changes := slices.Sorted(slices.Values(mapped(v.kvs, func(kv *keyValue) int64 { return kv.ModRevision })))
-	r := pb.RangeRequest{Revision: v.revision, MinModRevision: changes[len(changes)*9/10], MaxCreateRevision: s.old}
+	r := &pb.RangeRequest{Revision: v.revision, MinModRevision: changes[len(changes)*9/10], MaxCreateRevision: s.old}
 	s.lists(1, r, slices.DeleteFunc(slices.Clone(v.kvs), func(kv *keyValue) bool {
 		return kv.ModRevision < r.MinModRevision || kv.CreateRevision > r.MaxCreateRevision
 	}))
 }
 
-// rangeStream came with etcd 3.7, and the generated code is 3.6's. ResponseOp has the one field of its response.
-const rangeStream = "/etcdserverpb.KV/RangeStream"
-
 func streamedList(s *session, v view) {
 	s.timed(func() {
-		stream, err := s.conn.NewStream(s.ctx, &grpc.StreamDesc{ServerStreams: true}, rangeStream)
+		stream, err := pb.NewKVClient(s.conn).RangeStream(s.ctx, &pb.RangeRequest{Key: allData.key, RangeEnd: allData.end, Revision: v.revision})
 		if !s.ok(err) {
 			return
 		}
-		s.ok(errors.Join(stream.SendMsg(&pb.RangeRequest{Key: allData.key, RangeEnd: allData.end, Revision: v.revision}), stream.CloseSend()))
 		var got []*keyValue
 		for {
-			var part pb.ResponseOp
-			if err := stream.RecvMsg(&part); errors.Is(err, io.EOF) || !s.ok(err) {
+			part, err := stream.Recv()
+			if errors.Is(err, io.EOF) || !s.ok(err) {
 				break
 			}
-			got = append(got, part.GetResponseRange().GetKvs()...)
+			got = append(got, part.GetRangeResponse().GetKvs()...)
 		}
 		s.wantKeys(got, v.kvs...)
 	})
@@ -188,11 +184,11 @@ func txnsOfGets(s *session, v view) {
 	})
 }
 
-func comparesAll(c pb.Compare) func(*session) {
+func comparesAll(c *pb.Compare) func(*session) {
 	c.Key, c.RangeEnd = allData.key, allData.end
 	return func(s *session) {
 		s.timed(func() {
-			s.want("succeeded", call(s, s.kv.Txn, &pb.TxnRequest{Compare: []*pb.Compare{&c}}).GetSucceeded(), true)
+			s.want("succeeded", call(s, s.kv.Txn, &pb.TxnRequest{Compare: []*pb.Compare{c}}).GetSucceeded(), true)
 		})
 	}
 }
@@ -238,15 +234,15 @@ func (s *session) wantStored(key []byte) {
 	s.wantKeys(call(s, s.kv.Range, &pb.RangeRequest{Key: key}).GetKvs(), s.byKey[string(key)])
 }
 
-func (s *session) putEach(keys [][]byte, like pb.PutRequest) {
+func (s *session) putEach(keys [][]byte, like *pb.PutRequest) {
 	s.repeat(len(keys), func(i int) {
-		r := like
+		r := proto.CloneOf(like)
 		if r.Key = keys[i]; !r.IgnoreValue {
 			r.Value = s.value()
 		}
-		resp := call(s, s.kv.Put, &r)
+		resp := call(s, s.kv.Put, r)
 		s.wrote(resp.GetHeader())
-		e := s.notePut(&r)
+		e := s.notePut(r)
 		if r.IgnoreValue {
 			e.Kv.Value = e.PrevKv.Value
 		}

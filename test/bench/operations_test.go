@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryMethodHasAnOperation(t *testing.T) {
-	methods := mapped(append(slices.Collect(maps.Keys(gatewayPaths())), rangeStream), path.Base)
+	methods := mapped(slices.Collect(maps.Keys(gatewayPaths())), path.Base)
 	timed, names := map[string]bool{}, map[string]bool{}
 	for _, op := range slices.Concat(onData, coordinationOperations, authOperations) {
 		if names[op.name] {

@@ -143,7 +143,7 @@ func deletesWatchedKeys(s *session) {
 	s.timed(func() {
 		s.wrote(call(s, s.kv.DeleteRange, &pb.DeleteRangeRequest{Key: in.key, RangeEnd: in.end}).GetHeader())
 		w.expect(oneEach(mapped(keys, func(key []byte) *mvccpb.Event {
-			return &mvccpb.Event{Type: mvccpb.DELETE, Kv: &keyValue{Key: key, ModRevision: s.revision}}
+			return &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: &keyValue{Key: key, ModRevision: s.revision}}
 		})))
 	})
 }

@@ -119,7 +119,7 @@ func (f *fan) receive(stream watchStream, ws []*worker, key int, took *[]time.Du
 		now := time.Since(f.start)
 		for _, e := range resp.Events {
 			i := e.Kv.Key[key] - '0'
-			if e.Kv.ModRevision <= seen[resp.WatchId] || e.Type != mvccpb.PUT || !bytes.Equal(e.Kv.Value, ws[i].value) {
+			if e.Kv.ModRevision <= seen[resp.WatchId] || e.Type != mvccpb.Event_PUT || !bytes.Equal(e.Kv.Value, ws[i].value) {
 				return fmt.Errorf("a watcher got %s of %s at revision %d after %d, or with a value that nobody wrote", e.Type, e.Kv.Key, e.Kv.ModRevision, seen[resp.WatchId])
 			}
 			seen[resp.WatchId] = e.Kv.ModRevision

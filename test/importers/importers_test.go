@@ -68,39 +68,16 @@ func (m module) embedNetsy() {
 	}
 }
 
-func TestKubernetesKeepsItsVersion(t *testing.T) {
-	for _, c := range []struct{ pkg, version, etcd string }{
-		{"k8s.io/client-go/kubernetes/scheme", "v0.34.1", "v3.6.4"},
-		{"k8s.io/apiserver/pkg/storage/etcd3", "v0.37.3", "v3.7.3"},
-	} {
-		t.Run(c.version, func(t *testing.T) {
-			m := newModule(t)
-			m.addImport(c.pkg)
-			m.run("get", c.pkg+"@"+c.version, "go.etcd.io/etcd/client/v3@"+c.etcd)
-			before := m.run("list", "-m", "k8s.io/...")
-			m.embedNetsy()
-			after := m.run("list", "-m", "k8s.io/...")
-			for line := range strings.Lines(before + "\n") {
-				if !strings.Contains(after+"\n", line) {
-					t.Errorf("importing Netsy has replaced %s%s", line, after)
-				}
-			}
-		})
-	}
+// A plain go mod tidy selects the latest modules that Netsy doesn't name.
+func TestNewProgram(t *testing.T) {
+	newModule(t).embedNetsy()
 }
 
-// A plain go mod tidy selects etcd's latest modules. Netsy's own module tests only 3.6, so this test also runs the tests
-// of the packages that encode etcd's messages.
-func TestLatestEtcd(t *testing.T) {
+// Kubernetes' storage layer shares etcd's client and k8s.io/kms with Netsy, and must compile with Netsy's versions.
+func TestBesideKubernetes(t *testing.T) {
+	const storage = "k8s.io/apiserver/pkg/storage/etcd3"
 	m := newModule(t)
+	m.addImport(storage)
+	m.run("get", storage+"@v0.37.3")
 	m.embedNetsy()
-	if selected := m.run("list", "-m", "go.etcd.io/etcd/api/v3"); strings.Contains(selected, " v3.6.") {
-		t.Fatalf("go mod tidy has selected %s", selected)
-	}
-	m.run("get", "go.etcd.io/etcd/server/v3@latest") // the tests use its clients for locks and elections
-	args := []string{"test", "-mod=mod", "-short"}
-	for _, pkg := range []string{"pkg/node/etcdapi", "pkg/etcdsnap", "pkg/embed", "pkg/kv/auth", "pkg/kv/lockpb", "pkg/kv/watch", "pkg/node/internal/forward"} {
-		args = append(args, netsy+"/"+pkg)
-	}
-	t.Log(m.run(args...))
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 var (
@@ -293,7 +294,7 @@ func (p *pipe) wake() {
 }
 
 func (p *pipe) send(ctx context.Context, m any) error {
-	body, err := marshal(m)
+	body, err := proto.Marshal(m.(proto.Message))
 	if err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
@@ -337,7 +338,7 @@ func (p *pipe) recv(ctx context.Context, m any) error {
 	case e.end:
 		return e.st.Err()
 	}
-	return unmarshal(e.body, m)
+	return proto.Unmarshal(e.body, m.(proto.Message))
 }
 
 // first waits until the first envelope can be delivered, and returns it without removing it.

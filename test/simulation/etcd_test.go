@@ -2,11 +2,9 @@ package simulation
 
 import (
 	"context"
-	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
@@ -133,27 +131,4 @@ func (c watchClient) Send(r *pb.WatchRequest) error { return c.SendMsg(r) }
 func (c watchClient) Recv() (*pb.WatchResponse, error) {
 	r := new(pb.WatchResponse)
 	return r, c.RecvMsg(r)
-}
-
-// marshal and unmarshal support both gogo and standard protobuf messages.
-func marshal(m any) ([]byte, error) {
-	switch m := m.(type) {
-	case proto.Message:
-		return proto.Marshal(m)
-	case interface{ Marshal() ([]byte, error) }:
-		return m.Marshal()
-	default:
-		return nil, fmt.Errorf("%T is no message", m)
-	}
-}
-
-func unmarshal(b []byte, m any) error {
-	switch m := m.(type) {
-	case proto.Message:
-		return proto.Unmarshal(b, m)
-	case interface{ Unmarshal([]byte) error }:
-		return m.Unmarshal(b)
-	default:
-		return fmt.Errorf("%T is no message", m)
-	}
 }

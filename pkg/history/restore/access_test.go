@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
@@ -37,11 +37,11 @@ func (g grants) records(t *testing.T) []record.Record {
 		if g.hasRole {
 			u.Roles = []string{"reader"}
 		}
-		users["app"], err = etcdmsg.Marshal(u)
+		users["app"], err = proto.Marshal(u)
 		testutil.Must(t, err)
 	}
 	if g.permission != "" {
-		roles["reader"], err = etcdmsg.Marshal(&authpb.Role{Name: []byte("reader"), KeyPermission: []*authpb.Permission{{Key: []byte(g.permission)}}})
+		roles["reader"], err = proto.Marshal(&authpb.Role{Name: []byte("reader"), KeyPermission: []*authpb.Permission{{Key: []byte(g.permission)}}})
 		testutil.Must(t, err)
 	}
 	recs, err := auth.Import(1, g.enabled, 1, users, roles)

@@ -171,10 +171,10 @@ func (a Access) Is(user string) bool { return a.user != nil && string(a.user.Nam
 func (a Access) Has(role string) bool { return a.user != nil && slices.Contains(a.user.Roles, role) }
 
 // Read returns nil if the caller may read a key, or the range that a request's key and range_end select.
-func (a Access) Read(key, end []byte) error { return a.use(authpb.READ, key, end) }
+func (a Access) Read(key, end []byte) error { return a.use(authpb.Permission_READ, key, end) }
 
 // Write is like Read, but checks write permission.
-func (a Access) Write(key, end []byte) error { return a.use(authpb.WRITE, key, end) }
+func (a Access) Write(key, end []byte) error { return a.use(authpb.Permission_WRITE, key, end) }
 
 func (a Access) use(how authpb.Permission_Type, key, end []byte) error {
 	if a.err != nil || a.All() || a.covers(how, key, end) {

@@ -81,7 +81,7 @@ func TestCovers(t *testing.T) {
 
 // Read permission doesn't imply write permission, or vice versa.
 func TestPermissionTypes(t *testing.T) {
-	for how, want := range map[authpb.Permission_Type][2]bool{authpb.READ: {true, false}, authpb.WRITE: {false, true}, authpb.READWRITE: {true, true}, 7: {}} {
+	for how, want := range map[authpb.Permission_Type][2]bool{authpb.Permission_READ: {true, false}, authpb.Permission_WRITE: {false, true}, authpb.Permission_READWRITE: {true, true}, 7: {}} {
 		a := with([]*authpb.Permission{{PermType: how, Key: []byte("k")}})
 		if got := [2]bool{a.Read([]byte("k"), nil) == nil, a.Write([]byte("k"), nil) == nil}; got != want {
 			t.Errorf("%v: read and write are %v, want %v", how, got, want)
@@ -153,7 +153,7 @@ func TestWhoMay(t *testing.T) {
 // w and rw. Lease 1 has the key rw, and lease 2 also has x.
 func TestRequests(t *testing.T) {
 	a := with([]*authpb.Permission{
-		{PermType: authpb.READ, Key: []byte("r")}, {PermType: authpb.WRITE, Key: []byte("w")}, {PermType: authpb.READWRITE, Key: []byte("rw")},
+		{PermType: authpb.Permission_READ, Key: []byte("r")}, {PermType: authpb.Permission_WRITE, Key: []byte("w")}, {PermType: authpb.Permission_READWRITE, Key: []byte("rw")},
 	})
 	held := &leases{keys: map[int64][]string{1: {"rw"}, 2: {"rw", "x"}, 3: {"w"}}}
 	get := func(key string) *pb.RequestOp {
@@ -228,7 +228,7 @@ func (l *leases) Bounds(id int64) (first, last string) {
 // TestLeaseWithinAPrefix: a lease's keys are checked one by one only if they reach beyond one permitted range.
 func TestLeaseWithinAPrefix(t *testing.T) {
 	a := with([]*authpb.Permission{
-		{PermType: authpb.WRITE, Key: []byte("a"), RangeEnd: []byte("b")}, {PermType: authpb.WRITE, Key: []byte("c"), RangeEnd: []byte("d")},
+		{PermType: authpb.Permission_WRITE, Key: []byte("a"), RangeEnd: []byte("b")}, {PermType: authpb.Permission_WRITE, Key: []byte("c"), RangeEnd: []byte("d")},
 	})
 	for _, c := range []struct {
 		keys  []string

@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -91,13 +91,13 @@ func (c *change) delete(key string) {
 }
 
 func (c *change) putUser(u *authpb.User) error {
-	b, err := etcdmsg.Marshal(u)
+	b, err := EncodeUser(u)
 	c.put(usersPrefix+string(u.Name), b)
 	return err
 }
 
 func (c *change) putRole(r *authpb.Role) error {
-	b, err := etcdmsg.Marshal(r)
+	b, err := proto.Marshal(r)
 	c.put(rolesPrefix+string(r.Name), b)
 	return err
 }

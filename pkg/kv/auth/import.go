@@ -3,9 +3,6 @@ package auth
 import (
 	"fmt"
 
-	"go.etcd.io/etcd/api/v3/authpb"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -14,12 +11,12 @@ import (
 func Import(at record.Revision, enabled bool, revision uint64, users, roles map[string][]byte) ([]record.Record, error) {
 	c := &change{State: New()}
 	for name, b := range users {
-		if err := etcdmsg.Unmarshal(b, new(authpb.User)); err != nil {
+		if _, err := decodeUser(b); err != nil {
 			return nil, fmt.Errorf("user %q: %w", name, err)
 		}
 	}
 	for name, b := range roles {
-		if err := etcdmsg.Unmarshal(b, new(authpb.Role)); err != nil {
+		if _, err := decodeRole(b); err != nil {
 			return nil, fmt.Errorf("role %q: %w", name, err)
 		}
 	}

@@ -68,4 +68,4 @@ func (r Range) Contains(key []byte) bool {
 }
 
 // Written returns the keys that a role may write, as sorted, disjoint ranges. They must not be modified.
-func (s *State) Written(role string) []Range { return s.granted(role, authpb.WRITE) }
+func (s *State) Written(role string) []Range { return s.granted(role, authpb.Permission_WRITE) }

@@ -79,7 +79,7 @@ func TestWritten(t *testing.T) {
 		}
 		for range rapid.IntRange(0, 4).Draw(t, "permissions") {
 			_, _ = do(t, s, permit("r", key.Draw(t, "key"), rapid.SampledFrom([]string{"", "\x00", "b", "c", "d"}).Draw(t, "end"),
-				rapid.SampledFrom([]authpb.Permission_Type{authpb.READ, authpb.WRITE, authpb.READWRITE}).Draw(t, "how"))) // some are refused
+				rapid.SampledFrom([]authpb.Permission_Type{authpb.Permission_READ, authpb.Permission_WRITE, authpb.Permission_READWRITE}).Draw(t, "how"))) // some are refused
 		}
 		s.head.Enabled = true
 		joe, ranges := s.Access(&Caller{Name: "joe"}, now), s.Written("r")

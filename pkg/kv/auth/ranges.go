@@ -33,7 +33,7 @@ func (s *State) granted(role string, how authpb.Permission_Type) []Range {
 	return s.mergedOnce(grantee{name: role, isRole: true, how: how}, func() (all []Range) {
 		if r := s.roles[role]; r != nil {
 			for _, p := range r.KeyPermission {
-				if p.PermType == how || p.PermType == authpb.READWRITE {
+				if p.PermType == how || p.PermType == authpb.Permission_READWRITE {
 					all = append(all, rangeOf(p))
 				}
 			}

@@ -71,12 +71,12 @@ func (a Access) operation(op *pb.RequestOp, leases Leases, allowed map[int64]boo
 	case *pb.RequestOp_RequestRange:
 		return a.Read(o.RequestRange.Key, o.RequestRange.RangeEnd)
 	case *pb.RequestOp_RequestPut:
-		put := *o.RequestPut
+		put := &pb.PutRequest{Key: o.RequestPut.Key, Lease: o.RequestPut.Lease, PrevKv: o.RequestPut.PrevKv}
 		if allowed[put.Lease] {
 			put.Lease = 0
 		}
 		allowed[put.Lease] = true // safe to set before the check, because a failed check refuses the whole transaction
-		return a.Put(&put, leases)
+		return a.Put(put, leases)
 	case *pb.RequestOp_RequestDeleteRange:
 		return a.Delete(o.RequestDeleteRange)
 	case *pb.RequestOp_RequestTxn:

@@ -13,7 +13,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -84,10 +83,10 @@ func (s *State) Apply(r *record.Record) error {
 		}
 	case strings.HasPrefix(key, usersPrefix):
 		s.merged = new(sync.Map)
-		err = apply(s.users, key[len(usersPrefix):], r, &authpb.User{})
+		err = apply(s.users, key[len(usersPrefix):], r, decodeUser)
 	case strings.HasPrefix(key, rolesPrefix):
 		s.merged = new(sync.Map)
-		err = apply(s.roles, key[len(rolesPrefix):], r, &authpb.Role{})
+		err = apply(s.roles, key[len(rolesPrefix):], r, decodeRole)
 	case strings.HasPrefix(key, tokensPrefix):
 		err = s.applyExpiry(key[len(tokensPrefix):], r)
 	case strings.HasPrefix(key, quotasPrefix) && r.Deleted:
@@ -104,12 +103,13 @@ func (s *State) Apply(r *record.Record) error {
 	return nil
 }
 
-func apply[T etcdmsg.Message](to map[string]T, name string, r *record.Record, v T) error {
+func apply[T any](to map[string]T, name string, r *record.Record, decode func([]byte) (T, error)) error {
 	if r.Deleted {
 		delete(to, name)
 		return nil
 	}
-	if err := etcdmsg.Unmarshal(r.Value, v); err != nil {
+	v, err := decode(r.Value)
+	if err != nil {
 		return err
 	}
 	to[name] = v

@@ -121,9 +121,9 @@ func TestChanges(t *testing.T) {
 		{permit("r", "b", "a", 0), rpctypes.ErrGRPCInvalidAuthMgmt, 0},
 		{permit("r", "", "a", 0), rpctypes.ErrGRPCInvalidAuthMgmt, 0},
 		{permit("q", "a", "", 0), rpctypes.ErrGRPCRoleNotFound, 0},
-		{permit("r", "b", "", authpb.READ), nil, 1},
-		{permit("r", "a", "b", authpb.READ), nil, 1},
-		{permit("r", "a", "b", authpb.WRITE), nil, 1},
+		{permit("r", "b", "", authpb.Permission_READ), nil, 1},
+		{permit("r", "a", "b", authpb.Permission_READ), nil, 1},
+		{permit("r", "a", "b", authpb.Permission_WRITE), nil, 1},
 		{forbid("r", "a", ""), rpctypes.ErrGRPCPermissionNotGranted, 0},
 		{forbid("q", "a", ""), rpctypes.ErrGRPCRoleNotFound, 0},
 		{forbid("r", "b", ""), nil, 1},
@@ -166,7 +166,7 @@ func TestReplay(t *testing.T) {
 			x, y, key := names.Draw(t, "name"), names.Draw(t, "other"), keys.Draw(t, "key")
 			all := []*request{
 				enable, disable, userAdd(x), userDelete(x), grant(x, y), revoke(x, y), roleAdd(x), roleDelete(x), password(x, "bmV3"),
-				permit(x, key, "", authpb.READ), permit(x, key, "z", authpb.WRITE), forbid(x, key, ""),
+				permit(x, key, "", authpb.Permission_READ), permit(x, key, "z", authpb.Permission_WRITE), forbid(x, key, ""),
 			}
 			recs, _ := do(t, s, rapid.SampledFrom(all).Draw(t, "change"))
 			for _, r := range recs {

@@ -385,7 +385,7 @@ func (e *Expirer) Observe(events []*mvccpb.Event) {
 	defer e.mu.Unlock()
 	for _, ev := range events {
 		lease := ev.Kv.Lease
-		if ev.Type == mvccpb.DELETE {
+		if ev.Type == mvccpb.Event_DELETE {
 			lease = 0
 		}
 		e.setLease(ev.Kv.Key, lease)
@@ -398,7 +398,7 @@ func (e *Expirer) Observe(events []*mvccpb.Event) {
 
 // affectsLease reports whether an event's key has or had a lease. A deleted key without PrevKv may have had one.
 func affectsLease(ev *mvccpb.Event) bool {
-	return ev.Kv.Lease != 0 || (ev.PrevKv != nil && ev.PrevKv.Lease != 0) || (ev.PrevKv == nil && ev.Type == mvccpb.DELETE)
+	return ev.Kv.Lease != 0 || (ev.PrevKv != nil && ev.PrevKv.Lease != 0) || (ev.PrevKv == nil && ev.Type == mvccpb.Event_DELETE)
 }
 
 // setLease records the lease of key, or 0 for none. An imported key may have a lease id that is unknown and not in

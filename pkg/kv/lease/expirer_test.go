@@ -68,7 +68,7 @@ func (p *primary) expire(ctx context.Context, lease int64) error {
 			}
 			delete(p.keys, k)
 			p.deleted[k] = time.Since(p.started)
-			p.e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte(k)}}})
+			p.e.Observe([]*mvccpb.Event{{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte(k)}}})
 		}
 		if end.Last {
 			return nil
@@ -334,7 +334,7 @@ func TestDeletionsDetach(t *testing.T) {
 		p := term(t, map[string]int64{})
 		id := p.grant(2)
 		p.put("a", id)
-		p.e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte("a"), Lease: id}}})
+		p.e.Observe([]*mvccpb.Event{{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte("a"), Lease: id}}})
 		time.Sleep(time.Minute)
 		if n := p.attempts(); n != 0 {
 			t.Errorf("%d deletions of a key that is gone", n)
@@ -473,19 +473,19 @@ func TestRestoredLeases(t *testing.T) {
 func TestConcerns(t *testing.T) {
 	kv := func(lease int64) *mvccpb.KeyValue { return &mvccpb.KeyValue{Lease: lease} }
 	for _, c := range []struct {
-		ev   mvccpb.Event
+		ev   *mvccpb.Event
 		want bool
 	}{
-		{mvccpb.Event{Kv: kv(0)}, false},
-		{mvccpb.Event{Kv: kv(0), PrevKv: kv(0)}, false},
-		{mvccpb.Event{Type: mvccpb.DELETE, Kv: kv(0), PrevKv: kv(0)}, false},
-		{mvccpb.Event{Kv: kv(1)}, true},
-		{mvccpb.Event{Kv: kv(0), PrevKv: kv(1)}, true},
-		{mvccpb.Event{Type: mvccpb.DELETE, Kv: kv(0), PrevKv: kv(1)}, true},
-		{mvccpb.Event{Type: mvccpb.DELETE, Kv: kv(0)}, true},
+		{&mvccpb.Event{Kv: kv(0)}, false},
+		{&mvccpb.Event{Kv: kv(0), PrevKv: kv(0)}, false},
+		{&mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv(0), PrevKv: kv(0)}, false},
+		{&mvccpb.Event{Kv: kv(1)}, true},
+		{&mvccpb.Event{Kv: kv(0), PrevKv: kv(1)}, true},
+		{&mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv(0), PrevKv: kv(1)}, true},
+		{&mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv(0)}, true},
 	} {
-		if got := affectsLease(&c.ev); got != c.want {
-			t.Errorf("%v: %v", &c.ev, got)
+		if got := affectsLease(c.ev); got != c.want {
+			t.Errorf("%v: %v", c.ev, got)
 		}
 	}
 }
@@ -609,7 +609,7 @@ func TestIndexingForgetsNoLease(t *testing.T) {
 	e.Record()
 	e.BeginIndexing()
 	e.Attach([]byte("first"), id)
-	e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte("first")}}})
+	e.Observe([]*mvccpb.Event{{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte("first")}}})
 	if err := e.Valid(id); err != nil {
 		t.Errorf("%v, want the lease to stay valid", err)
 	}

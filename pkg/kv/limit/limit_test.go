@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
@@ -41,8 +41,8 @@ func TestSizesAreUpperBounds(t *testing.T) {
 	answer := pb.RangeResponse{Kvs: []*mvccpb.KeyValue{{
 		Key: put.Key, Value: put.Value, CreateRevision: lastRevision, ModRevision: lastRevision, Version: math.MaxInt64, Lease: -1,
 	}}}
-	if got := KeyValueSize(int64(len(put.Key)), int64(len(put.Value))); got < int64(etcdmsg.Size(&answer)) {
-		t.Errorf("an answer of %d bytes counts for %d", etcdmsg.Size(&answer), got)
+	if got := KeyValueSize(int64(len(put.Key)), int64(len(put.Value))); got < int64(proto.Size(&answer)) {
+		t.Errorf("an answer of %d bytes counts for %d", proto.Size(&answer), got)
 	}
 }
 

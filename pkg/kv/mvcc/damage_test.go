@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 )
@@ -234,9 +235,9 @@ func TestMissingValueIsCorruption(t *testing.T) {
 	b.put(t, "a", "1")
 	b.lose(t, 2, 2)
 	for _, rev := range []int64{0, 2} {
-		req := everyKey
+		req := proto.CloneOf(&everyKey)
 		req.Revision = rev
-		if resp, err := b.Range(t.Context(), b.Snapshot(), &req); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "revision 2") {
+		if resp, err := b.Range(t.Context(), b.Snapshot(), req); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "revision 2") {
 			t.Errorf("at %d: %v, %v", rev, resp, err)
 		}
 	}

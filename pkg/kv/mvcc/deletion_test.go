@@ -71,7 +71,7 @@ func TestLargeDeletion(t *testing.T) {
 	i := 0
 	err := b.Events(t.Context(), 3, 3, []byte("k"), []byte("l"), func(_ record.Revision, evs []*mvccpb.Event) error {
 		for _, ev := range evs {
-			if ev.Type != mvccpb.DELETE || string(ev.Kv.Key) != fmt.Sprintf("k%06d", i) || string(ev.PrevKv.Value) != fmt.Sprintf("v%d", i) {
+			if ev.Type != mvccpb.Event_DELETE || string(ev.Kv.Key) != fmt.Sprintf("k%06d", i) || string(ev.PrevKv.Value) != fmt.Sprintf("v%d", i) {
 				t.Fatalf("event %d is %v", i, ev)
 			}
 			i++

@@ -18,7 +18,7 @@ func keyValue(r *record.Record) *mvccpb.KeyValue {
 func event(r *record.Record, prev *mvccpb.KeyValue) *mvccpb.Event {
 	if r.Deleted {
 		kv := &mvccpb.KeyValue{Key: r.Key, ModRevision: int64(r.Revision)}
-		return &mvccpb.Event{Type: mvccpb.DELETE, Kv: kv, PrevKv: prev}
+		return &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: prev}
 	}
-	return &mvccpb.Event{Type: mvccpb.PUT, Kv: keyValue(r), PrevKv: prev}
+	return &mvccpb.Event{Type: mvccpb.Event_PUT, Kv: keyValue(r), PrevKv: prev}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/netsy-io/netsy/pkg/kv/limit"
@@ -34,9 +35,9 @@ func TestFootprints(t *testing.T) {
 	b.putMany(t, keys, size)
 	sn, reads := b.Snapshot(), b.reads(t)
 	ranged := func(change func(*etcdserverpb.RangeRequest)) int64 {
-		req := everyKey
-		change(&req)
-		bytes, err := b.RangeFootprint(sn, &req)
+		req := proto.CloneOf(&everyKey)
+		change(req)
+		bytes, err := b.RangeFootprint(sn, req)
 		if err != nil {
 			t.Error(err)
 		}

@@ -79,8 +79,9 @@ type cached struct {
 func newItem(pos block.Pos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 	it := itemOf(kv.Key)
 	it.pos, it.createRevAndSize, it.version, it.lease = pos, newCreateRevAndSize(kv.CreateRevision, len(kv.Value)), kv.Version, kv.Lease
-	c := &cached{kv: *kv, item: it}
-	c.kv.Key = it.key()
+	c := &cached{item: it, kv: mvccpb.KeyValue{
+		Key: it.key(), CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Value: kv.Value, Lease: kv.Lease,
+	}}
 	it.value.Store(c)
 	return it, &c.kv
 }

@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // model is a naive store that keeps every version of every key in one slice. It shares no code with the real store.
@@ -142,11 +143,11 @@ func (m *model) rangeAt(req *etcdserverpb.RangeRequest, now int64) (*etcdserverp
 		kvs, resp.More = kvs[:req.Limit], true
 	}
 	for _, kv := range kvs {
-		c := *kv
+		c := proto.CloneOf(kv)
 		if req.KeysOnly {
 			c.Value = nil
 		}
-		resp.Kvs = append(resp.Kvs, &c)
+		resp.Kvs = append(resp.Kvs, c)
 	}
 	return resp, nil
 }
@@ -210,7 +211,7 @@ func (m *model) compare(c *etcdserverpb.Compare) bool {
 func (m *model) event(v modelVersion) *mvccpb.Event {
 	e := &mvccpb.Event{Kv: v.kv, PrevKv: m.get(v.key, v.rev-1)}
 	if v.kv == nil {
-		e.Type, e.Kv = mvccpb.DELETE, &mvccpb.KeyValue{Key: []byte(v.key), ModRevision: v.rev}
+		e.Type, e.Kv = mvccpb.Event_DELETE, &mvccpb.KeyValue{Key: []byte(v.key), ModRevision: v.rev}
 	}
 	return e
 }

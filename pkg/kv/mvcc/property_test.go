@@ -11,9 +11,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc/internal/block"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
@@ -319,10 +319,10 @@ func (m *machine) recorded(t *rapid.T, v modelVersion, sub int32, r record.Recor
 }
 
 // same compares messages by their wire encoding.
-func same(t *rapid.T, what string, got, want etcdmsg.Message) {
+func same(t *rapid.T, what string, got, want proto.Message) {
 	t.Helper()
-	g, err1 := etcdmsg.Marshal(got)
-	w, err2 := etcdmsg.Marshal(want)
+	g, err1 := proto.Marshal(got)
+	w, err2 := proto.Marshal(want)
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
@@ -684,7 +684,7 @@ func (m *machine) events(t *rapid.T) {
 	}
 	for _, ev := range got {
 		m.saw("prev_kv", ev.PrevKv != nil)
-		m.saw("delete event", ev.Type == mvccpb.DELETE)
+		m.saw("delete event", ev.Type == mvccpb.Event_DELETE)
 	}
 	same(t, "events", &etcdserverpb.WatchResponse{Events: got}, &etcdserverpb.WatchResponse{Events: want})
 }

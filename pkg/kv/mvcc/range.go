@@ -196,8 +196,7 @@ func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
 	bare := make([]mvccpb.KeyValue, len(kvs))
 	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i, kv := range kvs {
-		// Copy field by field. With etcd 3.7, encoding another response writes to kv, so copying the whole struct would
-		// be a data race.
+		// Copy field by field. Encoding another response writes to kv, so copying the whole struct would be a data race.
 		bare[i] = mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
 		out[i] = &bare[i]
 	}

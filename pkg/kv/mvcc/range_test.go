@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -263,9 +264,9 @@ func TestCompactedWhileReading(t *testing.T) {
 	if err != nil || resp.Header.Revision != int64(b.Snapshot().Revision()) || len(resp.Kvs) != 2 || string(resp.Kvs[0].Value) != "2" {
 		t.Errorf("%v, %v", resp, err)
 	}
-	req := everyKey
+	req := proto.CloneOf(&everyKey)
 	req.Revision = int64(before.Revision())
-	if resp, err := b.Range(t.Context(), before, &req); !errors.Is(err, ErrCompacted) {
+	if resp, err := b.Range(t.Context(), before, req); !errors.Is(err, ErrCompacted) {
 		t.Errorf("%v, %v", resp, err)
 	}
 }
@@ -282,9 +283,9 @@ func TestOvertakenByALoad(t *testing.T) {
 	if resp, err := b.Range(t.Context(), b.Snapshot(), &everyKey); !errors.Is(err, ErrOvertaken) {
 		t.Errorf("%v, %v", resp, err)
 	}
-	keys := everyKey
+	keys := proto.CloneOf(&everyKey)
 	keys.KeysOnly = true
-	if resp := b.rangeReq(t, &keys); len(resp.Kvs) != 3 {
+	if resp := b.rangeReq(t, keys); len(resp.Kvs) != 3 {
 		t.Errorf("%v", resp)
 	}
 	w, err := b.NewWorkingAt(t.Context(), 12)

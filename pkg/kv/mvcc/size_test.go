@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -106,16 +106,16 @@ func TestAcceptedWritesAreWithinLimits(t *testing.T) {
 		stamp.Admit = func(bytes int64) error { admitted = bytes; return nil }
 		_, ch, err = writeTxn(b.w, req, stamp)
 		switch {
-		case err == nil && (!size.within(most) || etcdmsg.Size(resp) > answer):
-			t.Fatalf("accepted a revision of %+v with an answer of %d bytes: %v", size, etcdmsg.Size(resp), req)
+		case err == nil && (!size.within(most) || proto.Size(resp) > answer):
+			t.Fatalf("accepted a revision of %+v with an answer of %d bytes: %v", size, proto.Size(resp), req)
 		case err == nil && admitted >= 0 && admitted != size.records:
 			t.Fatalf("a revision of %d bytes was admitted as %d", size.records, admitted)
 		case err == nil:
 			if outcomes["accepted"]++; ch != nil {
 				b.commit(t, ch.Records...)
 			}
-		case !tooLarge(err) || size.within(most) && etcdmsg.Size(resp) < answer/2:
-			t.Fatalf("refused a revision of %+v with an answer of %d bytes: %v", size, etcdmsg.Size(resp), err)
+		case !tooLarge(err) || size.within(most) && proto.Size(resp) < answer/2:
+			t.Fatalf("refused a revision of %+v with an answer of %d bytes: %v", size, proto.Size(resp), err)
 		case b.w.Revision() != before.rev || !reflect.DeepEqual(b.w.tree.Items(), before.tree.Items()):
 			t.Fatalf("a refusal changed the state: %v", req)
 		default:
@@ -192,29 +192,29 @@ func TestReadingIsBounded(t *testing.T) {
 	b.putKeys(t, 0, 100, 1000)
 	most := limit.Reading{Keys: 250, Values: 50_000, Answer: 50_000}
 	b.limits.ranges, b.limits.readOnlyTxns, b.limits.writes = most, most, most
-	all := func(r pb.RangeRequest) *pb.RangeRequest {
+	all := func(r *pb.RangeRequest) *pb.RangeRequest {
 		r.Key, r.RangeEnd = []byte("t/"), []byte("t0")
-		return &r
+		return r
 	}
 	compare := func(target pb.Compare_CompareTarget) *pb.Compare {
 		return &pb.Compare{Key: []byte("t/"), RangeEnd: []byte("t0"), Target: target, Result: pb.Compare_NOT_EQUAL}
 	}
-	sorted := asOp(all(pb.RangeRequest{SortOrder: pb.RangeRequest_DESCEND, Limit: 1}))
+	sorted := asOp(all(&pb.RangeRequest{SortOrder: pb.RangeRequest_DESCEND, Limit: 1}))
 	mod := compare(pb.Compare_MOD)
 	for name, c := range map[string]struct {
 		txn   *pb.TxnRequest
 		cause string // empty if the request succeeds
 		reads bool
 	}{
-		"within the limits":   {txnOf(sorted, sorted, asOp(all(pb.RangeRequest{Limit: 40})), asOp(all(pb.RangeRequest{CountOnly: true}))), "", true},
-		"keys of the past":    {txnOf(asOp(all(pb.RangeRequest{Revision: past, KeysOnly: true}))), "", true},
+		"within the limits":   {txnOf(sorted, sorted, asOp(all(&pb.RangeRequest{Limit: 40})), asOp(all(&pb.RangeRequest{CountOnly: true}))), "", true},
+		"keys of the past":    {txnOf(asOp(all(&pb.RangeRequest{Revision: past, KeysOnly: true}))), "", true},
 		"nested ranges":       {txnOf(sorted, asOp(txnOf(sorted, sorted))), "250 keys", false},
 		"compares":            {&pb.TxnRequest{Compare: []*pb.Compare{mod, mod, mod}}, "250 keys", false},
 		"compares of values":  {&pb.TxnRequest{Compare: []*pb.Compare{compare(pb.Compare_VALUE)}}, "of values", false},
-		"sorted by value":     {txnOf(asOp(all(pb.RangeRequest{SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_ASCEND, Limit: 1}))), "of values", false},
-		"values of the past":  {txnOf(asOp(all(pb.RangeRequest{Revision: past}))), "MiB", true},
-		"one large answer":    {txnOf(asOp(all(pb.RangeRequest{}))), "answer", false},
-		"two smaller answers": {txnOf(asOp(all(pb.RangeRequest{Limit: 30})), asOp(all(pb.RangeRequest{Limit: 30}))), "answer", true},
+		"sorted by value":     {txnOf(asOp(all(&pb.RangeRequest{SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_ASCEND, Limit: 1}))), "of values", false},
+		"values of the past":  {txnOf(asOp(all(&pb.RangeRequest{Revision: past}))), "MiB", true},
+		"one large answer":    {txnOf(asOp(all(&pb.RangeRequest{}))), "answer", false},
+		"two smaller answers": {txnOf(asOp(all(&pb.RangeRequest{Limit: 30})), asOp(all(&pb.RangeRequest{Limit: 30}))), "answer", true},
 	} {
 		reads := b.reads(t)
 		readOnly, readErr := b.Txn(t.Context(), b.Snapshot(), c.txn)
@@ -231,7 +231,7 @@ func TestReadingIsBounded(t *testing.T) {
 			t.Errorf("%s: values were read", name)
 		}
 	}
-	if _, err := b.Range(t.Context(), b.Snapshot(), all(pb.RangeRequest{})); !tooLarge(err) {
+	if _, err := b.Range(t.Context(), b.Snapshot(), all(&pb.RangeRequest{})); !tooLarge(err) {
 		t.Errorf("a range: %v", err)
 	}
 	if _, _, err := b.w.DeleteRange(&pb.DeleteRangeRequest{Key: []byte("t/"), RangeEnd: []byte("t0"), PrevKv: true}, b.stamp); !tooLarge(err) {
@@ -239,7 +239,7 @@ func TestReadingIsBounded(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := b.Txn(gone, b.Snapshot(), txnOf(asOp(all(pb.RangeRequest{KeysOnly: true})))); !errors.Is(err, context.Canceled) {
+	if _, err := b.Txn(gone, b.Snapshot(), txnOf(asOp(all(&pb.RangeRequest{KeysOnly: true})))); !errors.Is(err, context.Canceled) {
 		t.Errorf("its caller has gone: %v", err)
 	}
 	if _, err := b.Txn(t.Context(), b.Snapshot(), txnOf(asOp(txnOf(asOp(&pb.PutRequest{Key: []byte("k")}))))); !errors.Is(err, ErrUnsupported) {

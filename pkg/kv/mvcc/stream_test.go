@@ -9,9 +9,9 @@ import (
 	"weak"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,12 +29,12 @@ func (m *merged) add(part *etcdserverpb.RangeResponse) error {
 	if last := part.Header != nil; !last && (part.More || part.Count != 0) || len(part.Kvs) == 0 && (!last || m.parts > 0) {
 		return fmt.Errorf("part %d is %v", m.parts, part)
 	}
-	b, err := etcdmsg.Marshal(part)
+	b, err := proto.Marshal(part)
 	if err != nil {
 		return err
 	}
 	m.parts++
-	return etcdmsg.Unmarshal(b, &m.RangeResponse)
+	return proto.UnmarshalOptions{Merge: true}.Unmarshal(b, &m.RangeResponse)
 }
 
 // streamOnce compares the streamed response to req with the response of Range.
@@ -79,7 +79,7 @@ func TestStreamIsBounded(t *testing.T) {
 	var got merged
 	before := b.reads(t)
 	err := b.RangeStream(t.Context(), b.Snapshot(), &everyKey, func(part *etcdserverpb.RangeResponse) error {
-		if n := etcdmsg.Size(part); n > defaultBounds.part+100 || n < defaultBounds.part/2 && part.Header == nil {
+		if n := proto.Size(part); n > defaultBounds.part+100 || n < defaultBounds.part/2 && part.Header == nil {
 			t.Errorf("a part has %d bytes", n)
 		}
 		if err := got.add(part); err != nil {
@@ -102,14 +102,14 @@ func TestStreamWhileWriting(t *testing.T) {
 		t.Run(fmt.Sprintf("old=%v", old), func(t *testing.T) {
 			b := begin(t)
 			b.putMany(t, 3, defaultBounds.part)
-			req, want := everyKey, b.Snapshot().Revision()
+			req, want := proto.CloneOf(&everyKey), b.Snapshot().Revision()
 			if old {
 				req.Revision = int64(want)
 				b.put(t, "k0001", "not yet")
 			}
 			state := weak.Make(b.Snapshot())
 			var got merged
-			err := b.RangeStream(t.Context(), b.Snapshot(), &req, func(part *etcdserverpb.RangeResponse) error {
+			err := b.RangeStream(t.Context(), b.Snapshot(), req, func(part *etcdserverpb.RangeResponse) error {
 				b.put(t, "k0002", "later")
 				if got.parts == 1 {
 					if err := b.Compact(t.Context(), want+1); err != nil {
@@ -145,9 +145,9 @@ func TestStreamOvertaken(t *testing.T) {
 	if err != nil || got.Header.Revision != int64(b.Snapshot().Revision()) || string(got.Kvs[2].Value) != "later" {
 		t.Errorf("%v, %v", got.Header, err)
 	}
-	req := everyKey
+	req := proto.CloneOf(&everyKey)
 	req.Revision = int64(before.Revision())
-	if err := b.RangeStream(t.Context(), before, &req, got.add); !errors.Is(err, ErrCompacted) {
+	if err := b.RangeStream(t.Context(), before, req, got.add); !errors.Is(err, ErrCompacted) {
 		t.Error(err)
 	}
 }
@@ -156,16 +156,16 @@ func TestStreamOvertaken(t *testing.T) {
 func TestPagesOfStreams(t *testing.T) {
 	b := begin(t)
 	b.putMany(t, 3, 1)
-	req := everyKey
+	req := proto.CloneOf(&everyKey)
 	req.Limit = 2
 	var first, second merged
-	if err := b.RangeStream(t.Context(), b.Snapshot(), &req, first.add); err != nil || !first.More {
-		t.Fatal(first, err)
+	if err := b.RangeStream(t.Context(), b.Snapshot(), req, first.add); err != nil || !first.More {
+		t.Fatal(&first, err)
 	}
 	b.put(t, "k0002", "later")
 	b.lose(t, 1, 4) // remove the records from SQLite
 	req.Key, req.Revision = []byte("k0002"), first.Header.Revision
-	if err := b.RangeStream(t.Context(), b.Snapshot(), &req, second.add); err != nil || second.Count != 1 || string(second.Kvs[0].Value) != "v" {
-		t.Error(second, err)
+	if err := b.RangeStream(t.Context(), b.Snapshot(), req, second.add); err != nil || second.Count != 1 || string(second.Kvs[0].Value) != "v" {
+		t.Error(&second, err)
 	}
 }

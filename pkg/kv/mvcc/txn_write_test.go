@@ -20,9 +20,9 @@ func TestSequencerLeavesReadsToTheCaller(t *testing.T) {
 	b.putKeys(t, 0, keys, 10)
 	past := int64(b.w.Revision())
 	b.putKeys(t, 0, keys, 10)
-	all := func(r pb.RangeRequest) *pb.TxnRequest {
+	all := func(r *pb.RangeRequest) *pb.TxnRequest {
 		r.Key, r.RangeEnd = []byte("t/"), []byte("t0")
-		return txnOf(asOp(&r))
+		return txnOf(asOp(r))
 	}
 	notEmpty := valueIs("t/", "t0", pb.Compare_NOT_EQUAL, "")
 	for name, c := range map[string]struct {
@@ -30,10 +30,10 @@ func TestSequencerLeavesReadsToTheCaller(t *testing.T) {
 		rounds int
 		keys   int
 	}{
-		"a list":             {all(pb.RangeRequest{}), 1, keys},
-		"sorted by value":    {all(pb.RangeRequest{SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_DESCEND, Limit: 3}), 1, 3},
+		"a list":             {all(&pb.RangeRequest{}), 1, keys},
+		"sorted by value":    {all(&pb.RangeRequest{SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_DESCEND, Limit: 3}), 1, 3},
 		"one key":            {txnOf(asOp(&pb.RangeRequest{Key: numberedKey(1)})), 1, 1},
-		"a list of the past": {all(pb.RangeRequest{Revision: past}), 2, keys},
+		"a list of the past": {all(&pb.RangeRequest{Revision: past}), 2, keys},
 		"compared revisions": {&pb.TxnRequest{Compare: []*pb.Compare{{Key: []byte("t/"), RangeEnd: []byte("t0"), Target: pb.Compare_MOD, Result: pb.Compare_GREATER}}}, 1, 0},
 		"compared values":    {&pb.TxnRequest{Compare: []*pb.Compare{notEmpty, valueIs("t/", "t0", pb.Compare_GREATER, "")}}, 2, 0},
 	} {

@@ -171,21 +171,21 @@ func TestOnlyWhatIsAnsweredIsRead(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name  string
-		req   etcdserverpb.RangeRequest
+		req   *etcdserverpb.RangeRequest
 		reads float64
 		first string
 	}{
-		{"all", etcdserverpb.RangeRequest{}, 200, "199"},
-		{"count", etcdserverpb.RangeRequest{CountOnly: true}, 0, ""},
-		{"keys", etcdserverpb.RangeRequest{KeysOnly: true}, 0, ""},
-		{"page", etcdserverpb.RangeRequest{Limit: 70}, 70, "199"},
-		{"last", etcdserverpb.RangeRequest{Limit: 1, SortOrder: etcdserverpb.RangeRequest_DESCEND, SortTarget: etcdserverpb.RangeRequest_MOD}, 1, "000"},
-		{"by value", etcdserverpb.RangeRequest{Limit: 1, SortTarget: etcdserverpb.RangeRequest_VALUE, SortOrder: etcdserverpb.RangeRequest_ASCEND}, 200, "000"},
-		{"some", etcdserverpb.RangeRequest{MinModRevision: 101}, 101, "100"},
+		{"all", &etcdserverpb.RangeRequest{}, 200, "199"},
+		{"count", &etcdserverpb.RangeRequest{CountOnly: true}, 0, ""},
+		{"keys", &etcdserverpb.RangeRequest{KeysOnly: true}, 0, ""},
+		{"page", &etcdserverpb.RangeRequest{Limit: 70}, 70, "199"},
+		{"last", &etcdserverpb.RangeRequest{Limit: 1, SortOrder: etcdserverpb.RangeRequest_DESCEND, SortTarget: etcdserverpb.RangeRequest_MOD}, 1, "000"},
+		{"by value", &etcdserverpb.RangeRequest{Limit: 1, SortTarget: etcdserverpb.RangeRequest_VALUE, SortOrder: etcdserverpb.RangeRequest_ASCEND}, 200, "000"},
+		{"some", &etcdserverpb.RangeRequest{MinModRevision: 101}, 101, "100"},
 	} {
 		tc.req.Key, tc.req.RangeEnd = []byte{0}, []byte{0}
 		before := b.reads(t)
-		resp := b.rangeReq(t, &tc.req)
+		resp := b.rangeReq(t, tc.req)
 		if got := b.reads(t) - before; got != tc.reads {
 			t.Errorf("%s: %v values read, want %v", tc.name, got, tc.reads)
 		}

@@ -495,7 +495,7 @@ func (w *Working) write(r *record.Record, pos block.Pos, prev *item, was *mvccpb
 		ev = w.deleted(r, was)
 		w.tree.DeleteHint(w.at(r.Key), &w.hint)
 	} else {
-		ev = &mvccpb.Event{Type: mvccpb.PUT, PrevKv: was}
+		ev = &mvccpb.Event{Type: mvccpb.Event_PUT, PrevKv: was}
 		t.new, ev.Kv = newItem(pos, keyValue(r)) // the event shares the tree's KeyValue
 		w.tree.SetHint(t.new, &w.hint)
 	}
@@ -525,7 +525,7 @@ func (w *Working) deleted(r *record.Record, was *mvccpb.KeyValue) *mvccpb.Event 
 	d := &w.room[0]
 	w.room = w.room[1:]
 	d.kv.Key, d.kv.ModRevision = r.Key, int64(r.Revision)
-	d.event.Type, d.event.Kv, d.event.PrevKv = mvccpb.DELETE, &d.kv, was
+	d.event.Type, d.event.Kv, d.event.PrevKv = mvccpb.Event_DELETE, &d.kv, was
 	return &d.event
 }
 

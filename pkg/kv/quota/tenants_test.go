@@ -58,7 +58,7 @@ func (w *world) apply(t interface{ Fatal(...any) }, recs []record.Record) {
 
 func (w *world) permit(t interface{ Fatal(...any) }, role, key, end string) {
 	w.change(t, &pb.InternalRaftRequest{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{
-		Name: role, Perm: &authpb.Permission{Key: []byte(key), RangeEnd: []byte(end), PermType: authpb.READWRITE}}})
+		Name: role, Perm: &authpb.Permission{Key: []byte(key), RangeEnd: []byte(end), PermType: authpb.Permission_READWRITE}}})
 }
 
 func (w *world) quota(t interface{ Fatal(...any) }, role string, q auth.Quota) {

@@ -10,8 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
 )
 
 // decodedEvent is the memory of an event with its two KeyValues, without their keys and values.
@@ -41,7 +40,7 @@ func newBlock(events []*mvccpb.Event) *block {
 	b := &block{events: events, offsets: make([]int, len(events)+1)}
 	for i, e := range events {
 		const tag = 1
-		b.offsets[i+1] = b.offsets[i] + tag + protowire.SizeBytes(etcdmsg.Size(e))
+		b.offsets[i+1] = b.offsets[i] + tag + protowire.SizeBytes(proto.Size(e))
 		if bytes.Compare(e.Kv.Key, b.key(b.low)) < 0 {
 			b.low = i
 		}
@@ -58,7 +57,7 @@ func cutBlocks(events []*mvccpb.Event, limit int) []*block {
 	var blocks []*block
 	from, size := 0, 0
 	for i, e := range events {
-		n := etcdmsg.Size(e) + eventOverhead
+		n := proto.Size(e) + eventOverhead
 		if i > from && size+n > limit {
 			blocks = append(blocks, newBlock(slices.Clone(events[from:i])))
 			from, size = i, 0
@@ -123,7 +122,7 @@ func (b *block) encoding() []byte {
 		return nil
 	}
 	b.encodeOnce.Do(func() {
-		b.encoded, _ = etcdmsg.Marshal(&pb.WatchResponse{Events: b.events}) // events have no field that can be invalid
+		b.encoded, _ = proto.Marshal(&pb.WatchResponse{Events: b.events}) // events have no field that can be invalid
 	})
 	return b.encoded
 }
@@ -179,7 +178,7 @@ func (r Run) detached() []*mvccpb.Event {
 		return r.Events()
 	}
 	var copied pb.WatchResponse
-	if err := etcdmsg.Unmarshal(r.Encoding(), &copied); err != nil {
+	if err := proto.Unmarshal(r.Encoding(), &copied); err != nil {
 		panic("watch: decoding a block: " + err.Error())
 	}
 	return copied.Events

@@ -8,9 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
-	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 var errModelCompacted = errors.New("model: compacted")
@@ -51,7 +52,7 @@ func (s *store) write(kvs ...string) []*mvccpb.Event {
 func (s *store) change(key, value string) *mvccpb.Event {
 	prev := s.live[key]
 	kv := &mvccpb.KeyValue{Key: []byte(key), ModRevision: int64(s.rev)}
-	ev := &mvccpb.Event{Type: mvccpb.DELETE, Kv: kv, PrevKv: prev}
+	ev := &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: prev}
 	if value == "" {
 		if prev == nil {
 			return nil
@@ -59,7 +60,7 @@ func (s *store) change(key, value string) *mvccpb.Event {
 		delete(s.live, key)
 		return ev
 	}
-	ev.Type, kv.Value, kv.CreateRevision, kv.Version = mvccpb.PUT, []byte(value), int64(s.rev), 1
+	ev.Type, kv.Value, kv.CreateRevision, kv.Version = mvccpb.Event_PUT, []byte(value), int64(s.rev), 1
 	if prev != nil {
 		kv.CreateRevision, kv.Version = prev.CreateRevision, prev.Version+1
 	}
@@ -148,14 +149,14 @@ func (s *store) BareEvents(ctx context.Context, from, to record.Revision, key, e
 
 func copyOf(ev *mvccpb.Event) *mvccpb.Event {
 	copied := new(mvccpb.Event)
-	if err := etcdmsg.Unmarshal([]byte(encoded(ev)), copied); err != nil {
+	if err := proto.Unmarshal([]byte(encoded(ev)), copied); err != nil {
 		panic(err)
 	}
 	return copied
 }
 
-func encoded(m etcdmsg.Message) string {
-	b, err := etcdmsg.Marshal(m)
+func encoded(m proto.Message) string {
+	b, err := proto.Marshal(m)
 	if err != nil {
 		panic(err)
 	}

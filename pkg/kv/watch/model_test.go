@@ -45,7 +45,7 @@ type op struct {
 	n      int
 	id     int64
 	kvs    [][]string
-	req    pb.WatchCreateRequest
+	req    *pb.WatchCreateRequest
 }
 
 var modelKey = rapid.SampledFrom([]string{"a", "ab", "b", "ba", "c", "_netsy/x"})
@@ -72,7 +72,7 @@ var opGen = rapid.Custom(func(t *rapid.T) op {
 	case opWrite, opBatch, opSkip:
 		o.kvs = rapid.SliceOfN(writeGen, 1, 4).Draw(t, "writes")
 	case opCreate:
-		o.req = pb.WatchCreateRequest{
+		o.req = &pb.WatchCreateRequest{
 			Key:            []byte(rapid.SampledFrom([]string{"", "a", "ab", "b", "c", "_netsy/x"}).Draw(t, "key")),
 			RangeEnd:       []byte(rapid.SampledFrom([]string{"", "\x00", "b", "c", "z"}).Draw(t, "end")),
 			StartRevision:  rapid.Int64Range(-1, 40).Draw(t, "start"),
@@ -379,7 +379,7 @@ type checker struct {
 
 type control struct {
 	create bool
-	req    pb.WatchCreateRequest
+	req    *pb.WatchCreateRequest
 	id     int64
 	rev    record.Revision // the revision when the request was sent
 	fate
@@ -394,7 +394,7 @@ type fate struct {
 
 // expectedWatch is the state of a watch as its client should see it.
 type expectedWatch struct {
-	req   pb.WatchCreateRequest
+	req   *pb.WatchCreateRequest
 	span  span
 	from  record.Revision // first wanted revision
 	seen  int             // number of history events already checked
@@ -405,7 +405,7 @@ type expectedWatch struct {
 
 func (x *expectedWatch) wants(e *mvccpb.Event) bool {
 	for _, f := range x.req.Filters {
-		if f == pb.WatchCreateRequest_NOPUT && e.Type == mvccpb.PUT || f == pb.WatchCreateRequest_NODELETE && e.Type == mvccpb.DELETE {
+		if f == pb.WatchCreateRequest_NOPUT && e.Type == mvccpb.Event_PUT || f == pb.WatchCreateRequest_NODELETE && e.Type == mvccpb.Event_DELETE {
 			return false
 		}
 	}
@@ -445,12 +445,12 @@ func (x *expectedWatch) take(e *mvccpb.Event) error {
 	return fmt.Errorf("got %v, want nothing", e)
 }
 
-func (j *checker) create(req pb.WatchCreateRequest) error {
+func (j *checker) create(req *pb.WatchCreateRequest) error {
 	c := control{create: true, req: req, rev: j.world.store.rev}
 	start := record.Revision(req.StartRevision)
 	c.gone = start > 0 && start <= c.rev && start < j.world.floor
 	j.control = append(j.control, c)
-	return j.stream.Create(context.Background(), &req)
+	return j.stream.Create(context.Background(), req)
 }
 
 func (j *checker) cancel(id int64) error {

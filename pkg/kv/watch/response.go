@@ -6,8 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
 )
 
 // A Response is a message for a stream's client. Nothing in it may be modified.
@@ -45,7 +44,7 @@ func (r Response) Count() int {
 
 // Size returns the length of the response's encoding.
 func (r Response) Size() int {
-	size := etcdmsg.Size(r.Own)
+	size := proto.Size(r.Own)
 	for _, run := range r.Shared {
 		size += run.size()
 	}

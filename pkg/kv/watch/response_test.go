@@ -6,9 +6,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 )
 
 func TestFragmentsAddUp(t *testing.T) {
@@ -36,8 +35,8 @@ func TestFragmentsAddUp(t *testing.T) {
 			if p.Fragment != (i < len(parts)-1) {
 				t.Fatalf("part %d of %d says fragment=%v", i, len(parts), p.Fragment)
 			}
-			if etcdmsg.Size(p) >= limit && len(p.Events) > 1 {
-				t.Fatalf("part of %d events has %d bytes, limit %d", len(p.Events), etcdmsg.Size(p), limit)
+			if proto.Size(p) >= limit && len(p.Events) > 1 {
+				t.Fatalf("part of %d events has %d bytes, limit %d", len(p.Events), proto.Size(p), limit)
 			}
 			if p.Header != r.Header || p.WatchId != r.WatchId {
 				t.Fatal("a part isn't labelled as the whole")
@@ -47,7 +46,7 @@ func TestFragmentsAddUp(t *testing.T) {
 		if !slices.Equal(back, r.Events) {
 			t.Fatal("the parts are not the whole")
 		}
-		if etcdmsg.Size(r) < limit && len(parts) != 1 {
+		if proto.Size(r) < limit && len(parts) != 1 {
 			t.Fatal("split without need")
 		}
 	})

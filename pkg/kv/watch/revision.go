@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -54,7 +54,7 @@ func (f *blockVariants) blocks(prevKV bool) []*block {
 func newRevision(rev record.Revision, evs []*mvccpb.Event, sizes sizes) revision {
 	r := revision{rev: rev, lacksPrevious: slices.ContainsFunc(evs, lacksPrevious)}
 	for _, ev := range evs {
-		r.size = r.size.plus(eventsSize{1, etcdmsg.Size(ev)})
+		r.size = r.size.plus(eventsSize{1, proto.Size(ev)})
 	}
 	if r.size.queued() >= sizes.shared {
 		blocks := cutBlocks(evs, sizes.block)
@@ -126,7 +126,7 @@ type event struct {
 }
 
 func newEvent(ev *mvccpb.Event) event {
-	e := event{full: ev, bare: ev, size: etcdmsg.Size(ev)}
+	e := event{full: ev, bare: ev, size: proto.Size(ev)}
 	if ev.PrevKv != nil {
 		e.bare = &mvccpb.Event{Type: ev.Type, Kv: ev.Kv}
 	}
@@ -143,7 +143,7 @@ func (e event) form(prevKV bool) (*mvccpb.Event, int) {
 
 // lacksPrevious reports whether ev has replaced a value, but doesn't have it.
 func lacksPrevious(ev *mvccpb.Event) bool {
-	return ev.PrevKv == nil && (ev.Type == mvccpb.DELETE || ev.Kv.Version > 1)
+	return ev.PrevKv == nil && (ev.Type == mvccpb.Event_DELETE || ev.Kv.Version > 1)
 }
 
 // eventsSize is an amount of events, by count and by size.

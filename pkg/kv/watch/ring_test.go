@@ -67,12 +67,12 @@ func checkRing(t *rapid.T, r *ring, all []revision, rev record.Revision) {
 
 func TestEventForms(t *testing.T) {
 	kv, prev := &mvccpb.KeyValue{Key: []byte("a")}, &mvccpb.KeyValue{Key: []byte("a"), Version: 1}
-	ev := &mvccpb.Event{Type: mvccpb.DELETE, Kv: kv, PrevKv: prev}
+	ev := &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: prev}
 	e := newEvent(ev)
 	if e.full != ev || ev.PrevKv != prev {
 		t.Error("the event was changed")
 	}
-	if e.bare.PrevKv != nil || e.bare.Kv != kv || e.bare.Type != mvccpb.DELETE {
+	if e.bare.PrevKv != nil || e.bare.Kv != kv || e.bare.Type != mvccpb.Event_DELETE {
 		t.Errorf("bare is %v", e.bare)
 	}
 }

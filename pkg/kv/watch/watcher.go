@@ -66,5 +66,5 @@ func (w *watcher) progressState() progressState {
 }
 
 func (w *watcher) filtered(t mvccpb.Event_EventType) bool {
-	return (t == mvccpb.PUT && w.noPut) || (t == mvccpb.DELETE && w.noDelete)
+	return (t == mvccpb.Event_PUT && w.noPut) || (t == mvccpb.Event_DELETE && w.noDelete)
 }

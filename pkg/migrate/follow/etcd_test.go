@@ -21,8 +21,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 )
 
@@ -78,7 +78,7 @@ type keySet map[string]*mvccpb.KeyValue
 
 func (keys keySet) apply(revision events) {
 	for _, e := range revision {
-		if e.Type == mvccpb.DELETE {
+		if e.Type == mvccpb.Event_DELETE {
 			delete(keys, string(e.Kv.Key))
 		} else {
 			keys[string(e.Kv.Key)] = e.Kv
@@ -404,10 +404,10 @@ func (s modelState) buckets() (_ map[string]map[string][]byte, err error) {
 	for revision, changes := range s.history {
 		for sub, event := range changes {
 			key, kv := string(place(revision, sub)), event.Kv
-			if event.Type == mvccpb.DELETE {
+			if event.Type == mvccpb.Event_DELETE {
 				key, kv = key+"t", &mvccpb.KeyValue{Key: kv.Key}
 			}
-			if entries[key], err = etcdmsg.Marshal(kv); err != nil {
+			if entries[key], err = proto.Marshal(kv); err != nil {
 				return nil, err
 			}
 		}
@@ -416,7 +416,7 @@ func (s modelState) buckets() (_ map[string]map[string][]byte, err error) {
 		meta["scheduledCompactRev"] = place(int(s.compacted), 0)
 	}
 	for _, name := range s.users {
-		if users[name], err = etcdmsg.Marshal(&authpb.User{Name: []byte(name)}); err != nil {
+		if users[name], err = proto.Marshal(&authpb.User{Name: []byte(name)}); err != nil {
 			return nil, err
 		}
 	}

@@ -146,7 +146,7 @@ func (s *state) checkRepeats(events []*mvccpb.Event) error {
 		_, exists := s.keys[string(e.Kv.Key)]
 		switch {
 		case record.IsReserved(e.Kv.Key): // a placeholder in an etcd that was restored from an export
-		case !s.changed[string(e.Kv.Key)], exists != (e.Type == mvccpb.PUT):
+		case !s.changed[string(e.Kv.Key)], exists != (e.Type == mvccpb.Event_PUT):
 			return diverged("revision %d changes other keys", s.revision)
 		case exists:
 			if err := s.checkDescends(stateOf(e.Kv), e.Kv.Key, e.Kv.Value); err != nil {
@@ -194,7 +194,7 @@ func (s *state) checkStorable(events []*mvccpb.Event) error {
 
 // continues reports whether an event of the given revision can follow its key's state.
 func continues(was record.KeyState, e *mvccpb.Event, revision record.Revision) bool {
-	if e.Type == mvccpb.DELETE {
+	if e.Type == mvccpb.Event_DELETE {
 		return was.Version > 0
 	}
 	return stateOf(e.Kv) == afterPut(was, revision)
@@ -223,7 +223,7 @@ func (s *state) advance(entry *spoolEntry) ([]record.Record, error) {
 		}
 	}
 	for _, e := range events {
-		if e.Type == mvccpb.DELETE {
+		if e.Type == mvccpb.Event_DELETE {
 			c.delete(e.Kv.Key)
 			continue
 		}

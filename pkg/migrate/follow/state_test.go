@@ -23,7 +23,7 @@ func put(key string, create, mod, version, lease int64) *mvccpb.Event {
 }
 
 func del(key string, mod int64) *mvccpb.Event {
-	return &mvccpb.Event{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte(key), ModRevision: mod}}
+	return &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte(key), ModRevision: mod}}
 }
 
 func withValue(e *mvccpb.Event, size int) *mvccpb.Event {

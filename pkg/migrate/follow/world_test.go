@@ -122,6 +122,8 @@ const (
 
 // process is one run of a follower, with its own links to etcd and the bucket.
 type process struct {
+	pb.UnimplementedWatchServer
+
 	w      *world
 	name   string
 	dir    string // for temporary files
@@ -470,7 +472,7 @@ func (keys keySet) applyRecord(r *record.Record) {
 	event := put(string(r.Key), int64(r.CreateRevision), int64(r.Revision), r.Version, r.Lease)
 	event.Kv.Value = slices.Clone(r.Value)
 	if r.Deleted {
-		event.Type = mvccpb.DELETE
+		event.Type = mvccpb.Event_DELETE
 	}
 	keys.apply(events{event})
 }

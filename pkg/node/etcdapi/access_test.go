@@ -10,12 +10,12 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
@@ -58,7 +58,7 @@ func TestAccess(t *testing.T) {
 	}
 	_, err := a.RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "keys"})
 	must(t, err)
-	_, err = a.RoleGrantPermission(t.Context(), &pb.AuthRoleGrantPermissionRequest{Name: "keys", Perm: &authpb.Permission{Key: []byte{0}, RangeEnd: []byte{0}, PermType: authpb.READWRITE}})
+	_, err = a.RoleGrantPermission(t.Context(), &pb.AuthRoleGrantPermissionRequest{Name: "keys", Perm: &authpb.Permission{Key: []byte{0}, RangeEnd: []byte{0}, PermType: authpb.Permission_READWRITE}})
 	must(t, err)
 	_, err = a.UserGrantRole(t.Context(), &pb.AuthUserGrantRoleRequest{User: "joe", Role: "keys"})
 	must(t, err)
@@ -171,9 +171,9 @@ func TestRevokedWatch(t *testing.T) {
 // An election observer gets no more updates once its user loses read permission.
 func TestRevokedObserver(t *testing.T) {
 	kv, joe, revoke := withReader(t)
-	stream, err := v3electionpb.NewElectionClient(joe).Observe(t.Context(), &v3electionpb.LeaderRequest{Name: []byte("k")})
+	stream, err := electionClient{joe}.Observe(t.Context(), &lockpb.LeaderRequest{Name: []byte("k")})
 	must(t, err)
-	proclaim := func(value string) (*v3electionpb.LeaderResponse, error) {
+	proclaim := func(value string) (*lockpb.LeaderResponse, error) {
 		_, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("k/1"), Value: []byte(value)})
 		must(t, err)
 		return stream.Recv()

@@ -61,7 +61,7 @@ func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
 		})
 		must(t, err)
 		t.Cleanup(func() { b.term.Stop(primary.ErrStopped) })
-		keys := &authpb.Permission{Key: []byte("k"), RangeEnd: []byte("l"), PermType: authpb.READWRITE}
+		keys := &authpb.Permission{Key: []byte("k"), RangeEnd: []byte("l"), PermType: authpb.Permission_READWRITE}
 		for _, r := range []*pb.InternalRaftRequest{
 			{AuthUserAdd: &pb.AuthUserAddRequest{Name: "root"}},
 			{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},

@@ -23,9 +23,9 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/base/connection"
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
 
@@ -123,7 +123,7 @@ func (u unread) read() (bytes int, err error) {
 		} else if err != nil {
 			return bytes, err
 		}
-		bytes += etcdmsg.Size(&m)
+		bytes += proto.Size(&m)
 	}
 }
 

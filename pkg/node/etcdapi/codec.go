@@ -3,25 +3,29 @@ package etcdapi
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/encoding/proto"
+	grpcproto "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
 
 // codec encodes exactly as gRPC's own does, but sends large answers in pieces, and checks the limits of a transaction
-// before it decodes it. It also avoids gRPC's adapter for the messages of etcd 3.6, which encodes each one twice.
-type codec struct {
-	other  encoding.CodecV2
-	limits Limits
-}
+// before it decodes it.
+type codec struct{ limits Limits }
 
 var _ encoding.CodecV2 = codec{}
 
-func newCodec(l Limits) codec { return codec{encoding.GetCodecV2(proto.Name), l} }
+// standard is gRPC's own codec.
+var standard = encoding.GetCodecV2(grpcproto.Name)
 
-func (c codec) Name() string { return proto.Name }
+// sized reuses the sizes that proto.Size has left in a message and in those within it. Use it only on a message that
+// hasn't changed since proto.Size, or the encoding has wrong lengths.
+var sized = proto.MarshalOptions{UseCachedSize: true}
+
+func newCodec(l Limits) codec { return codec{l} }
+
+func (c codec) Name() string { return standard.Name() }
 
 // largestPooled is the size above which gRPC's pool hands out 1 MiB, too much for every stalled watch.
 const largestPooled = 32 << 10
@@ -34,7 +38,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		if n := largeRange(m); n > 0 {
 			return rangePieces(m, n)
 		}
-	case *pb.ResponseOp:
+	case *pb.RangeStreamResponse:
 		if n := largePart(m); n > 0 {
 			return partPieces(m, n)
 		}
@@ -48,15 +52,9 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		if n := largeWatch(m); n > 0 {
 			return watchPieces(m, n)
 		}
-		if etcdmsg.Size(m) > largestPooled {
-			b, err := etcdmsg.Marshal(m)
-			return mem.BufferSlice{mem.SliceBuffer(b)}, err
-		}
+		return marshalWatch(m)
 	}
-	if m, ok := v.(etcdmsg.Message); ok {
-		return marshal(m)
-	}
-	return c.other.Marshal(v)
+	return standard.Marshal(v)
 }
 
 func (c codec) marshalResponse(r watch.Response) (mem.BufferSlice, error) {
@@ -66,36 +64,24 @@ func (c codec) marshalResponse(r watch.Response) (mem.BufferSlice, error) {
 	return c.Marshal(r.Own)
 }
 
-// marshal encodes m into one buffer, which returns to gRPC's pool once it is sent.
-func marshal(m etcdmsg.Message) (mem.BufferSlice, error) {
-	size := etcdmsg.Size(m)
-	if mem.IsBelowBufferPoolingThreshold(size) {
-		b := make([]byte, size)
-		if err := etcdmsg.MarshalTo(b, m); err != nil {
-			return nil, err
-		}
-		return mem.BufferSlice{mem.SliceBuffer(b)}, nil
+// marshalWatch encodes m into one buffer.
+func marshalWatch(m *pb.WatchResponse) (mem.BufferSlice, error) {
+	size := proto.Size(m)
+	if size <= largestPooled && !mem.IsBelowBufferPoolingThreshold(size) {
+		return standard.Marshal(m)
 	}
-	pool := mem.DefaultBufferPool()
-	b := pool.Get(size)
-	if err := etcdmsg.MarshalTo(*b, m); err != nil {
-		pool.Put(b)
-		return nil, err
-	}
-	return mem.BufferSlice{mem.NewBuffer(b, pool)}, nil
+	b, err := sized.MarshalAppend(make([]byte, 0, size), m)
+	return mem.BufferSlice{mem.SliceBuffer(b)}, err
 }
 
 // Unmarshal decodes data into v. It doesn't retain data.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
-	m, ok := v.(etcdmsg.Message)
+	txn, ok := v.(*pb.TxnRequest)
 	if !ok {
-		return c.other.Unmarshal(data, v)
+		return standard.Unmarshal(data, v)
 	}
 	b := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer b.Free()
-	m.Reset()
-	if txn, ok := v.(*pb.TxnRequest); ok {
-		return c.limits.unmarshalTxn(b.ReadOnlyData(), txn)
-	}
-	return etcdmsg.Unmarshal(b.ReadOnlyData(), m)
+	txn.Reset()
+	return c.limits.unmarshalTxn(b.ReadOnlyData(), txn)
 }

@@ -5,8 +5,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
 
@@ -24,15 +24,18 @@ const (
 // pieces builds an encoded message from several buffers. Small fields are copied into scratch buffers. Large values are
 // referenced in place, and the transport copies them only as it sends them. So a large response needs no large buffer.
 type pieces struct {
+	size    int // of the whole message
 	out     mem.BufferSlice
 	smalls  []mem.SliceBuffer // backing array for the scratch pieces in p.out, to avoid an allocation per piece
 	scratch []byte
 	done    int // p.scratch[:p.done] has already been appended to p.out
 }
 
-// newPieces preallocates for about n values.
-func newPieces(n int) *pieces {
+// newPieces preallocates for about n values. The caller has just measured the message, so that all of its parts know
+// their sizes: see sized.
+func newPieces(size, n int) *pieces {
 	return &pieces{
+		size:    size,
 		out:     make(mem.BufferSlice, 0, 2*n+2),
 		smalls:  make([]mem.SliceBuffer, 0, n+2),
 		scratch: make([]byte, 0, min(2*small*(n+1), scratchBytes)), // most watch responses have one event
@@ -59,21 +62,19 @@ func (p *pieces) cut() {
 
 // finish returns the encoding of m. If the pieces add up to the wrong size, m has a field that this file doesn't know,
 // and finish falls back to the standard encoder.
-func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
+func (p *pieces) finish(m proto.Message) (mem.BufferSlice, error) {
 	p.cut()
-	if p.out.Len() != etcdmsg.Size(m) {
-		return marshal(m)
+	if p.out.Len() != p.size {
+		return standard.Marshal(m)
 	}
 	return p.out, nil
 }
 
 // message appends the encoding of m to p.scratch.
-func (p *pieces) message(m etcdmsg.Message) error {
-	size := etcdmsg.Size(m)
-	p.reserve(size)
-	n := len(p.scratch)
-	p.scratch = p.scratch[:n+size]
-	return etcdmsg.MarshalTo(p.scratch[n:], m)
+func (p *pieces) message(m proto.Message) (err error) {
+	p.reserve(sized.Size(m))
+	p.scratch, err = sized.MarshalAppend(p.scratch, m)
+	return err
 }
 
 // small is an upper bound for the encoding of a KeyValue or an event, excluding its key and value.
@@ -88,7 +89,7 @@ func (p *pieces) prefix(field protowire.Number, size int) {
 
 // keyValue appends a KeyValue field.
 func (p *pieces) keyValue(field protowire.Number, kv *mvccpb.KeyValue) error {
-	p.prefix(field, etcdmsg.Size(kv))
+	p.prefix(field, sized.Size(kv))
 	if len(kv.Value) < byReference {
 		return p.message(kv)
 	}
@@ -120,7 +121,7 @@ func (p *pieces) bytes(field protowire.Number, b []byte) {
 
 // event appends an Event field.
 func (p *pieces) event(field protowire.Number, e *mvccpb.Event) error {
-	p.prefix(field, etcdmsg.Size(e))
+	p.prefix(field, sized.Size(e))
 	p.varint(1, int64(e.Type))
 	for i, kv := range [...]*mvccpb.KeyValue{e.Kv, e.PrevKv} {
 		if kv == nil {
@@ -159,25 +160,25 @@ func largeRange(r *pb.RangeResponse) int {
 }
 
 func rangePieces(r *pb.RangeResponse, n int) (mem.BufferSlice, error) {
-	p := newPieces(n)
+	p := newPieces(proto.Size(r), n)
 	if err := p.rangeResponse(r); err != nil {
 		return nil, err
 	}
 	return p.finish(r)
 }
 
-// largePart counts the large values in one part of a RangeStream, and partPieces encodes such a part. See partOf.
-func largePart(m *pb.ResponseOp) int {
-	r := m.GetResponseRange()
+// largePart counts the large values in one part of a RangeStream, and partPieces encodes such a part.
+func largePart(m *pb.RangeStreamResponse) int {
+	r := m.RangeResponse
 	if r == nil {
 		return 0
 	}
 	return largeRange(r)
 }
 
-func partPieces(m *pb.ResponseOp, n int) (mem.BufferSlice, error) {
-	p, r := newPieces(n), m.GetResponseRange()
-	p.prefix(1, etcdmsg.Size(r))
+func partPieces(m *pb.RangeStreamResponse, n int) (mem.BufferSlice, error) {
+	p, r := newPieces(proto.Size(m), n), m.RangeResponse
+	p.prefix(1, sized.Size(r))
 	if err := p.rangeResponse(r); err != nil {
 		return nil, err
 	}
@@ -210,7 +211,7 @@ const eventsField = 11
 
 // watchPieces encodes a watch response in pieces.
 func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
-	p := newPieces(n)
+	p := newPieces(proto.Size(r), n)
 	if err := p.message(withoutEvents(r)); err != nil {
 		return nil, err
 	}
@@ -224,7 +225,7 @@ func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 
 // sharedPieces encodes a response as its header, and references to what all streams share.
 func sharedPieces(r watch.Response) (mem.BufferSlice, error) {
-	p := newPieces(len(r.Shared) + 1) // an event may have two values
+	p := newPieces(r.Size(), len(r.Shared)+1) // an event may have two values
 	if err := p.message(r.Own); err != nil {
 		return nil, err
 	}
@@ -237,8 +238,8 @@ func sharedPieces(r watch.Response) (mem.BufferSlice, error) {
 		}
 	}
 	p.cut()
-	if p.out.Len() != r.Size() { // see finish
-		return marshal(r.Message())
+	if p.out.Len() != p.size { // see finish
+		return standard.Marshal(r.Message())
 	}
 	return p.out, nil
 }

@@ -9,17 +9,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/encoding/proto"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/record"
 )
-
-type message = etcdmsg.Message
 
 // sample generates messages of all shapes, including sizes around every threshold.
 type sample struct{ *rand.Rand }
@@ -44,12 +41,15 @@ func (r sample) number() int64 {
 	return []int64{0, 0, 1, 127, 128, 1 << 32, -1, r.Int64()}[r.IntN(8)]
 }
 
+// merge adds fields to a message.
+var merge = proto.UnmarshalOptions{Merge: true}
+
 // addUnknown sometimes adds a field that a later version might have.
-func (r sample) addUnknown(m message) {
+func (r sample) addUnknown(m proto.Message) {
 	if r.IntN(40) > 0 {
 		return
 	}
-	if err := etcdmsg.Unmarshal([]byte{0xf8, 0x07, byte(r.IntN(128))}, m); err != nil {
+	if err := merge.Unmarshal([]byte{0xf8, 0x07, byte(r.IntN(128))}, m); err != nil {
 		panic(err)
 	}
 }
@@ -90,8 +90,8 @@ func (r sample) rangeResponse() *pb.RangeResponse {
 	return resp
 }
 
-func (r sample) part() *pb.ResponseOp {
-	part := partOf(r.rangeResponse())
+func (r sample) part() *pb.RangeStreamResponse {
+	part := &pb.RangeStreamResponse{RangeResponse: r.rangeResponse()}
 	r.addUnknown(part)
 	return part
 }
@@ -116,7 +116,7 @@ func (r sample) txnRequest() *pb.TxnRequest {
 	}
 }
 
-func (r sample) message() message {
+func (r sample) message() proto.Message {
 	switch r.IntN(5) {
 	case 0:
 		return r.rangeResponse()
@@ -133,7 +133,7 @@ func (r sample) message() message {
 // encoded encodes v with gRPC's standard codec.
 func encoded(t testing.TB, v any) []byte {
 	t.Helper()
-	b, err := encoding.GetCodecV2(proto.Name).Marshal(v)
+	b, err := standard.Marshal(v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,13 +171,13 @@ func TestCodecEncodesAsGRPC(t *testing.T) {
 }
 
 // inAnyPieces checks the piecewise encoding of m, even if m is too small to be sent that way.
-func inAnyPieces(t testing.TB, m message) {
+func inAnyPieces(t testing.TB, m proto.Message) {
 	switch m := m.(type) {
 	case *pb.RangeResponse:
 		got, err := rangePieces(m, 1)
 		sameEncoding(t, got, err, encoded(t, m))
-	case *pb.ResponseOp:
-		if m.GetResponseRange() != nil {
+	case *pb.RangeStreamResponse:
+		if m.RangeResponse != nil {
 			got, err := partPieces(m, 1)
 			sameEncoding(t, got, err, encoded(t, m))
 		}
@@ -210,7 +210,7 @@ func TestSharedEventsEncodeAsGRPC(t *testing.T) {
 			for range 1 + r.IntN(2) {
 				kv := &mvccpb.KeyValue{Key: []byte("k/"), ModRevision: rev + 1, Value: make([]byte, inPieces), Lease: r.number()}
 				if rev%2 == 0 {
-					must(b.T, etcdmsg.Unmarshal([]byte{0xf8, 0x07, 1}, kv)) // an unknown field
+					must(b.T, merge.Unmarshal([]byte{0xf8, 0x07, 1}, kv)) // an unknown field
 				}
 				events = append(events, &mvccpb.Event{Kv: kv, PrevKv: r.event().PrevKv})
 			}
@@ -233,11 +233,11 @@ func TestCodecDecodesAsGRPC(t *testing.T) {
 }
 
 // decodesAlike decodes b, split into several buffers, into a message that is not empty.
-func decodesAlike(t testing.TB, like message, b []byte) {
+func decodesAlike(t testing.TB, like proto.Message, b []byte) {
 	t.Helper()
 	typ := reflect.TypeOf(like).Elem()
-	want, got := reflect.New(typ).Interface(), reflect.New(typ).Interface()
-	if err := etcdmsg.Unmarshal(encoded(t, like), got.(message)); err != nil {
+	want, got := reflect.New(typ).Interface().(proto.Message), reflect.New(typ).Interface().(proto.Message)
+	if err := proto.Unmarshal(encoded(t, like), got); err != nil {
 		t.Fatal(err)
 	}
 	data := mem.BufferSlice{mem.SliceBuffer(bytes.Clone(b[:len(b)/2])), mem.SliceBuffer(bytes.Clone(b[len(b)/2:]))}
@@ -245,11 +245,11 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 	for _, d := range data { // the message must not retain the input
 		clear(d.ReadOnlyData())
 	}
-	wantErr := encoding.GetCodecV2(proto.Name).Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, want)
+	wantErr := standard.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, want)
 	if (err == nil) != (wantErr == nil) {
 		t.Fatalf("decoding ended with %v, want %v", err, wantErr)
 	}
-	if !reflect.DeepEqual(got, want) {
+	if !proto.Equal(got, want) {
 		t.Fatalf("decoded %v, want %v", got, want)
 	}
 }
@@ -265,7 +265,7 @@ func TestCodecLeavesOthersToGRPC(t *testing.T) {
 	if _, err := c.Marshal(1); err == nil {
 		t.Error("a number was encoded")
 	}
-	if c.Name() != encoding.GetCodecV2(proto.Name).Name() {
+	if c.Name() != "proto" {
 		t.Errorf("the codec is called %q", c.Name())
 	}
 }
@@ -273,17 +273,17 @@ func TestCodecLeavesOthersToGRPC(t *testing.T) {
 func FuzzCodec(f *testing.F) {
 	r := sample{rand.New(rand.NewPCG(7, 8))}
 	for i := range 20 {
-		f.Add(uint8(i), encoded(f, []message{r.rangeResponse(), r.watchResponse(), r.txnRequest(), r.part()}[i%4]))
+		f.Add(uint8(i), encoded(f, []proto.Message{r.rangeResponse(), r.watchResponse(), r.txnRequest(), r.part()}[i%4]))
 	}
 	f.Add(uint8(2), []byte("\x33\x3c")) // a transaction with a group that begins as field 6 and ends as field 7
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
-		m := []message{&pb.RangeResponse{}, &pb.WatchResponse{}, &pb.TxnRequest{}, &pb.ResponseOp{}}[kind%4]
+		m := []proto.Message{&pb.RangeResponse{}, &pb.WatchResponse{}, &pb.TxnRequest{}, &pb.RangeStreamResponse{}}[kind%4]
 		_, txn := m.(*pb.TxnRequest)
 		if left := maxTxnTotal; txn && measureTxn(b, 0, &left) != nil {
 			return // too large or malformed; etcd's decoder accepts some such input
 		}
-		if err := etcdmsg.Unmarshal(bytes.Clone(b), m); err != nil {
-			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(message), b)
+		if err := proto.Unmarshal(bytes.Clone(b), m); err != nil {
+			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(proto.Message), b)
 			return
 		}
 		decodesAlike(t, m, b)
@@ -300,7 +300,7 @@ func BenchmarkCodecList500(b *testing.B) {
 			Key: make([]byte, 40), Value: bytes.Repeat([]byte{byte(i)}, 1024), CreateRevision: 1000, ModRevision: 2000, Version: 3,
 		})
 	}
-	for name, c := range map[string]encoding.CodecV2{"own": newCodec(Limits{}), "grpc": encoding.GetCodecV2(proto.Name)} {
+	for name, c := range map[string]encoding.CodecV2{"own": newCodec(Limits{}), "grpc": standard} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

@@ -116,7 +116,7 @@ func (s *electionServer) Observe(req *lockpb.LeaderRequest, stream grpc.ServerSt
 		} else if err = send(resp.Header, resp.Kvs[0]); err == nil { // follow the leader's key until it is deleted
 			next.Key, next.RangeEnd = resp.Kvs[0].Key, nil
 			err = s.eachEvent(ctx, next, func(h *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
-				if e.Type == mvccpb.DELETE {
+				if e.Type == mvccpb.Event_DELETE {
 					return false, nil
 				}
 				return true, send(h, e.Kv)

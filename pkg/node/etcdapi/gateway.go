@@ -24,7 +24,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/protoadapt"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
@@ -52,7 +51,7 @@ type route struct {
 
 func newGateway(calls http.Handler, limits Limits) *gateway {
 	g := &gateway{calls: calls, limits: limits, routes: map[string]route{}}
-	core := protoadapt.MessageV2Of(&pb.RangeRequest{}).ProtoReflect().Descriptor().ParentFile()
+	core := pb.File_rpc_proto
 	for _, f := range append(lockpb.Files(), core) {
 		for i := range f.Services().Len() {
 			for methods, j := f.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
@@ -90,7 +89,7 @@ func messageType(d protoreflect.MessageDescriptor) protoreflect.MessageType {
 func (g *gateway) add(m protoreflect.MethodDescriptor) {
 	request, response := messageType(m.Input()), messageType(m.Output())
 	rule, _ := proto.GetExtension(m.Options(), annotations.E_Http).(*annotations.HttpRule)
-	if rule == nil { // etcd 3.7's RangeStream has no HTTP route
+	if rule == nil { // RangeStream has no HTTP route
 		return
 	}
 	for _, r := range slices.Concat(rule.GetAdditionalBindings(), []*annotations.HttpRule{rule}) {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -30,7 +30,9 @@ func TestGatewayAsksThePolicy(t *testing.T) {
 	}
 	auth, err := identity.NewAuthorizer("c", policy, nil, nil)
 	must(t, err)
-	srv := grpc.NewServer(append(GRPCOptions(), grpc.UnaryInterceptor(auth.UnaryInterceptor()), grpc.StreamInterceptor(auth.StreamInterceptor()))...)
+	lockAndElection := func(any, grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }
+	srv := grpc.NewServer(append(GRPCOptions(), grpc.UnknownServiceHandler(lockAndElection),
+		grpc.UnaryInterceptor(auth.UnaryInterceptor()), grpc.StreamInterceptor(auth.StreamInterceptor()))...)
 	defer srv.Stop()
 	pb.RegisterKVServer(srv, &pb.UnimplementedKVServer{})
 	pb.RegisterWatchServer(srv, &pb.UnimplementedWatchServer{})
@@ -38,8 +40,6 @@ func TestGatewayAsksThePolicy(t *testing.T) {
 	pb.RegisterClusterServer(srv, &pb.UnimplementedClusterServer{})
 	pb.RegisterMaintenanceServer(srv, &pb.UnimplementedMaintenanceServer{})
 	pb.RegisterAuthServer(srv, &pb.UnimplementedAuthServer{})
-	v3lockpb.RegisterLockServer(srv, &v3lockpb.UnimplementedLockServer{})
-	v3electionpb.RegisterElectionServer(srv, &v3electionpb.UnimplementedElectionServer{})
 	g := newGateway(srv, Limits{})
 	if len(g.routes) < 50 { // etcd 3.6 has 51
 		t.Errorf("only %d routes", len(g.routes))

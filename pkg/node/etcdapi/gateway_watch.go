@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/protoadapt"
 
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
@@ -33,7 +32,7 @@ func (r eventsLine) size() (size int, _ error) {
 }
 
 func (r eventsLine) format(to io.Writer, encode func(*bufio.Writer, []byte)) error {
-	head, err := jsonFormat.Marshal(protoadapt.MessageV2Of(withoutEvents(r.Own)))
+	head, err := jsonFormat.Marshal(withoutEvents(r.Own))
 	if err != nil {
 		return err
 	}
@@ -45,7 +44,7 @@ func (r eventsLine) format(to io.Writer, encode func(*bufio.Writer, []byte)) err
 	for e := range r.Events {
 		w.next()
 		w.open('{')
-		if e.Type != mvccpb.PUT {
+		if e.Type != mvccpb.Event_PUT {
 			w.field("type")
 			w.WriteString(strconv.Quote(e.Type.String()))
 		}

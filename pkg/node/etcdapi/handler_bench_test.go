@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -160,11 +160,11 @@ func BenchmarkMicroCodec(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.Run("encode-list500", func(b *testing.B) {
-		b.SetBytes(int64(etcdmsg.Size(page)))
+		b.SetBytes(int64(proto.Size(page)))
 		b.ReportAllocs()
 		for b.Loop() {
-			if size := encode(b, page); size != etcdmsg.Size(page) {
-				b.Fatalf("%d bytes of %d", size, etcdmsg.Size(page))
+			if size := encode(b, page); size != proto.Size(page) {
+				b.Fatalf("%d bytes of %d", size, proto.Size(page))
 			}
 		}
 	})

@@ -6,9 +6,8 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
+	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
@@ -34,7 +33,7 @@ func TestEpochInHeaders(t *testing.T) {
 	if st.RaftTerm == 0 {
 		t.Fatalf("no epoch in %v", st)
 	}
-	key, election := []byte("k"), v3electionpb.NewElectionClient(conn)
+	key, election := []byte("k"), electionClient{conn}
 	watch, err := pb.NewWatchClient(conn).Watch(ctx)
 	must(t, err)
 	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: key, StartRevision: 1}}
@@ -44,7 +43,7 @@ func TestEpochInHeaders(t *testing.T) {
 	must(t, err)
 	must(t, keepAlive.Send(&pb.LeaseKeepAliveRequest{ID: aLease}))
 	must(t, keepAlive.Send(&pb.LeaseKeepAliveRequest{ID: aLease + 1}))
-	observe, err := election.Observe(ctx, &v3electionpb.LeaderRequest{Name: []byte("e")})
+	observe, err := election.Observe(ctx, &lockpb.LeaderRequest{Name: []byte("e")})
 	must(t, err)
 	snapshot, err := maintenance.Snapshot(ctx, &pb.SnapshotRequest{})
 	must(t, err)
@@ -54,6 +53,15 @@ func TestEpochInHeaders(t *testing.T) {
 	if inner := txn.Responses[0].GetResponsePut().Header; inner.RaftTerm != 0 || inner.Revision != txn.Header.Revision {
 		t.Errorf("inside a transaction: %v", inner)
 	}
+	lock, err := lockClient{conn}.Lock(ctx, &lockpb.LockRequest{Name: []byte("l"), Lease: aLease})
+	must(t, err)
+	campaign, err := election.Campaign(ctx, &lockpb.CampaignRequest{Name: []byte("e"), Lease: aLease})
+	must(t, err)
+	leader, err := observe.Recv()
+	must(t, err)
+	fixed := func(h *pb.ResponseHeader) func(*testing.T) *pb.ResponseHeader {
+		return func(*testing.T) *pb.ResponseHeader { return h }
+	}
 	for i, header := range []func(*testing.T) *pb.ResponseHeader{
 		headerOf(st, nil), headerOf(txn, nil),
 		headerOf(kv.Range(ctx, &pb.RangeRequest{Key: key, Serializable: true})),
@@ -62,9 +70,7 @@ func TestEpochInHeaders(t *testing.T) {
 		headerOf(leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: aLease})),
 		headerOf(pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{})),
 		headerOf(pb.NewAuthClient(conn).RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: "r"})),
-		headerOf(v3lockpb.NewLockClient(conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("l"), Lease: aLease})),
-		headerOf(election.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: aLease})),
-		headerOf(observe.Recv()), headerOf(snapshot.Recv()),
+		fixed(lock.Header), fixed(campaign.Header), fixed(leader.Header), headerOf(snapshot.Recv()),
 	} {
 		if h := header(t); h.GetRaftTerm() != st.RaftTerm {
 			t.Errorf("response %d has the header %v, want epoch %d", i, h, st.RaftTerm)

@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -38,8 +38,8 @@ func (l Limits) txnOps() int       { return cmp.Or(l.TxnOps, maxTxnOps) }
 // slightly oversized request gets etcd's error instead of gRPC's.
 func (l Limits) messageBytes() int { return l.requestBytes() + grpcOverheadBytes }
 
-func (l Limits) checkSize(req etcdmsg.Message) error {
-	if etcdmsg.Size(req) > l.requestBytes() {
+func (l Limits) checkSize(req proto.Message) error {
+	if proto.Size(req) > l.requestBytes() {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	return nil

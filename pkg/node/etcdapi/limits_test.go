@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
@@ -74,9 +74,9 @@ func TestRequestLimits(t *testing.T) {
 func sized(t *testing.T, key string, n int) *pb.PutRequest {
 	t.Helper()
 	r := &pb.PutRequest{Key: []byte(key), Value: make([]byte, n-100)} // close enough that the length prefixes keep their size
-	r.Value = make([]byte, n-(etcdmsg.Size(r)-len(r.Value)))
-	if etcdmsg.Size(r) != n {
-		t.Fatalf("made %d bytes, want %d", etcdmsg.Size(r), n)
+	r.Value = make([]byte, n-(proto.Size(r)-len(r.Value)))
+	if proto.Size(r) != n {
+		t.Fatalf("made %d bytes, want %d", proto.Size(r), n)
 	}
 	return r
 }
@@ -97,10 +97,10 @@ func putSizes(t *testing.T, kv pb.KVClient) {
 func txnSizes(t *testing.T, kv pb.KVClient) {
 	txn := func(key string, n int) *pb.TxnRequest {
 		r := &pb.TxnRequest{Success: []*pb.RequestOp{put(key, make([]byte, n))}}
-		over := etcdmsg.Size(r) - n
+		over := proto.Size(r) - n
 		r.Success[0] = put(key, make([]byte, n-over))
-		if etcdmsg.Size(r) != n {
-			t.Fatalf("made %d bytes, want %d", etcdmsg.Size(r), n)
+		if proto.Size(r) != n {
+			t.Fatalf("made %d bytes, want %d", proto.Size(r), n)
 		}
 		return r
 	}

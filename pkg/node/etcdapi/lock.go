@@ -58,7 +58,7 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 			return err
 		}
 		err = s.eachEvent(ctx, &pb.WatchCreateRequest{Key: resp.Kvs[0].Key, StartRevision: resp.Header.Revision + 1}, func(_ *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
-			return e.Type != mvccpb.DELETE, nil
+			return e.Type != mvccpb.Event_DELETE, nil
 		})
 		if err != nil {
 			return err

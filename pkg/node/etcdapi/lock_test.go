@@ -8,14 +8,13 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/devcluster"
+	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
@@ -69,10 +68,10 @@ func later[T any](f func() (T, error)) <-chan outcome[T] {
 
 func TestLock(t *testing.T) {
 	c := newContest(t)
-	locks := v3lockpb.NewLockClient(c.conn)
-	lock := func(ctx context.Context, lease int64) <-chan outcome[*v3lockpb.LockResponse] {
-		return later(func() (*v3lockpb.LockResponse, error) {
-			return locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("l"), Lease: lease})
+	locks := lockClient{c.conn}
+	lock := func(ctx context.Context, lease int64) <-chan outcome[*lockpb.LockResponse] {
+		return later(func() (*lockpb.LockResponse, error) {
+			return locks.Lock(ctx, &lockpb.LockRequest{Name: []byte("l"), Lease: lease})
 		})
 	}
 	for id := int64(1); id <= 4; id++ {
@@ -102,7 +101,7 @@ func TestLock(t *testing.T) {
 		t.Fatalf("two hold the lock: %v", got)
 	case <-time.After(100 * time.Millisecond):
 	}
-	_, err = locks.Unlock(t.Context(), &v3lockpb.UnlockRequest{Key: first.value.Key})
+	_, err = locks.Unlock(t.Context(), &lockpb.UnlockRequest{Key: first.value.Key})
 	must(t, err)
 	got := <-third
 	must(t, got.err)
@@ -114,7 +113,7 @@ func TestLock(t *testing.T) {
 	}
 
 	t.Run("without a lease", func(t *testing.T) {
-		resp, err := locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("own")})
+		resp, err := locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("own")})
 		must(t, err)
 		var lease int64
 		_, err = fmt.Sscanf(string(resp.Key), "own/%x", &lease)
@@ -124,9 +123,9 @@ func TestLock(t *testing.T) {
 		}
 	})
 	t.Run("refused", func(t *testing.T) {
-		_, err := locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("l"), Lease: 99})
+		_, err := locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("l"), Lease: 99})
 		wantCode(t, err, codes.NotFound)
-		_, err = locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("_netsy"), Lease: 1})
+		_, err = locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("_netsy"), Lease: 1})
 		wantCode(t, err, codes.InvalidArgument)
 	})
 }
@@ -135,11 +134,11 @@ func TestLock(t *testing.T) {
 func TestLockEndsWithTheNode(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	conn := c.dial(t, "client")
-	locks := v3lockpb.NewLockClient(conn)
-	_, err := locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("l")})
+	locks := lockClient{conn}
+	_, err := locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("l")})
 	must(t, err)
-	waiting := later(func() (*v3lockpb.LockResponse, error) {
-		return locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("l")})
+	waiting := later(func() (*lockpb.LockResponse, error) {
+		return locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("l")})
 	})
 	(&contest{T: t, kv: pb.NewKVClient(conn)}).await("l", 2)
 	began := time.Now()
@@ -152,14 +151,14 @@ func TestLockEndsWithTheNode(t *testing.T) {
 
 func TestElection(t *testing.T) {
 	c := newContest(t)
-	elections := v3electionpb.NewElectionClient(c.conn)
+	elections := electionClient{c.conn}
 	name := []byte("e")
-	campaign := func(value string, lease int64) <-chan outcome[*v3electionpb.CampaignResponse] {
-		return later(func() (*v3electionpb.CampaignResponse, error) {
-			return elections.Campaign(t.Context(), &v3electionpb.CampaignRequest{Name: name, Value: []byte(value), Lease: lease})
+	campaign := func(value string, lease int64) <-chan outcome[*lockpb.CampaignResponse] {
+		return later(func() (*lockpb.CampaignResponse, error) {
+			return elections.Campaign(t.Context(), &lockpb.CampaignRequest{Name: name, Value: []byte(value), Lease: lease})
 		})
 	}
-	observer, err := elections.Observe(t.Context(), &v3electionpb.LeaderRequest{Name: name})
+	observer, err := elections.Observe(t.Context(), &lockpb.LeaderRequest{Name: name})
 	must(t, err)
 	observe := func(want string) {
 		t.Helper()
@@ -169,7 +168,7 @@ func TestElection(t *testing.T) {
 			t.Errorf("observed %v, want %q", r, want)
 		}
 	}
-	_, err = elections.Leader(t.Context(), &v3electionpb.LeaderRequest{Name: name})
+	_, err = elections.Leader(t.Context(), &lockpb.LeaderRequest{Name: name})
 	if status.Convert(err).Message() != "election: no leader" {
 		t.Errorf("without a leader: %v", err)
 	}
@@ -180,17 +179,17 @@ func TestElection(t *testing.T) {
 	observe("a")
 	second := campaign("b", 2)
 	c.await("e", 2)
-	_, err = elections.Proclaim(t.Context(), &v3electionpb.ProclaimRequest{Leader: first.value.Leader, Value: []byte("a2")})
+	_, err = elections.Proclaim(t.Context(), &lockpb.ProclaimRequest{Leader: first.value.Leader, Value: []byte("a2")})
 	must(t, err)
 	observe("a2")
 	must(t, (<-campaign("a3", 1)).err) // lease 1 is already the leader, with another value
 	observe("a3")
-	leader, err := elections.Leader(t.Context(), &v3electionpb.LeaderRequest{Name: name})
+	leader, err := elections.Leader(t.Context(), &lockpb.LeaderRequest{Name: name})
 	must(t, err)
 	if string(leader.Kv.Key) != "e/1" || string(leader.Kv.Value) != "a3" {
 		t.Errorf("leader: %v", leader)
 	}
-	_, err = elections.Resign(t.Context(), &v3electionpb.ResignRequest{Leader: first.value.Leader})
+	_, err = elections.Resign(t.Context(), &lockpb.ResignRequest{Leader: first.value.Leader})
 	must(t, err)
 	got := <-second
 	must(t, got.err)
@@ -199,15 +198,15 @@ func TestElection(t *testing.T) {
 	}
 	observe("b")
 
-	_, err = elections.Proclaim(t.Context(), &v3electionpb.ProclaimRequest{Leader: first.value.Leader, Value: []byte("late")})
+	_, err = elections.Proclaim(t.Context(), &lockpb.ProclaimRequest{Leader: first.value.Leader, Value: []byte("late")})
 	if status.Convert(err).Message() != "election: not leader" {
 		t.Errorf("who has resigned proclaims: %v", err)
 	}
-	_, err = elections.Resign(t.Context(), &v3electionpb.ResignRequest{Leader: first.value.Leader})
+	_, err = elections.Resign(t.Context(), &lockpb.ResignRequest{Leader: first.value.Leader})
 	must(t, err)
 	for _, err := range []error{
-		errOf(elections.Proclaim(t.Context(), &v3electionpb.ProclaimRequest{})),
-		errOf(elections.Resign(t.Context(), &v3electionpb.ResignRequest{})),
+		errOf(elections.Proclaim(t.Context(), &lockpb.ProclaimRequest{})),
+		errOf(elections.Resign(t.Context(), &lockpb.ResignRequest{})),
 	} {
 		if status.Convert(err).Message() != `"leader" field must be provided` {
 			t.Errorf("without a leader's key: %v", err)
@@ -239,15 +238,15 @@ func TestLockOutlivesThePrimary(t *testing.T) {
 			replica = conn
 		}
 	}
-	locks := v3lockpb.NewLockClient(replica)
-	held, err := locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("l")})
+	locks := lockClient{replica}
+	held, err := locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("l")})
 	must(t, err)
-	waiting := later(func() (*v3lockpb.LockResponse, error) {
-		return locks.Lock(t.Context(), &v3lockpb.LockRequest{Name: []byte("l")})
+	waiting := later(func() (*lockpb.LockResponse, error) {
+		return locks.Lock(t.Context(), &lockpb.LockRequest{Name: []byte("l")})
 	})
 	(&contest{T: t, kv: pb.NewKVClient(replica)}).await("l", 2)
 	must(t, c.StopNode(primary))
-	_, err = locks.Unlock(t.Context(), &v3lockpb.UnlockRequest{Key: held.Key})
+	_, err = locks.Unlock(t.Context(), &lockpb.UnlockRequest{Key: held.Key})
 	must(t, err)
 	must(t, (<-waiting).err)
 }

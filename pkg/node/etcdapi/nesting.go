@@ -6,8 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
 )
 
 // Decoding a message can take hundreds of times its size in memory if it is deeply nested or consists of empty
@@ -42,7 +41,7 @@ func (l Limits) unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
 	case err != nil:
 		return err
 	}
-	return etcdmsg.Unmarshal(encoded, txn)
+	return proto.Unmarshal(encoded, txn)
 }
 
 // Field numbers in etcd's rpc.proto.

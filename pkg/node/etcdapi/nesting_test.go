@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
@@ -23,7 +23,7 @@ func tree(t testing.TB, widths ...int) []byte {
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: txn}}
 		txn = &pb.TxnRequest{Failure: slices.Repeat([]*pb.RequestOp{op}, n)}
 	}
-	b, err := etcdmsg.Marshal(txn)
+	b, err := proto.Marshal(txn)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,8 +46,8 @@ func TestTransactionsAreMeasuredBeforeDecoding(t *testing.T) {
 		if err := newCodec(Limits{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.encoded)}, &txn); err != nil {
 			t.Fatal(err)
 		}
-		if err := (Limits{}).checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (etcdmsg.Size(&txn) == len(c.encoded)) != (c.want == nil) {
-			t.Errorf("%s: %d of %d bytes were decoded: %v", name, etcdmsg.Size(&txn), len(c.encoded), err)
+		if err := (Limits{}).checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (proto.Size(&txn) == len(c.encoded)) != (c.want == nil) {
+			t.Errorf("%s: %d of %d bytes were decoded: %v", name, proto.Size(&txn), len(c.encoded), err)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func FuzzUnmarshalTxn(f *testing.F) {
 		if (Limits{}).unmarshalTxn(b, &got) != nil || errors.Is((Limits{}).checkTxn(&got, ProfileEtcd), rpctypes.ErrGRPCTooManyOps) {
 			return
 		}
-		if err := etcdmsg.Unmarshal(b, &want); err != nil || got.String() != want.String() {
+		if err := proto.Unmarshal(b, &want); err != nil || got.String() != want.String() {
 			t.Errorf("got %v, want %v, %v", &got, &want, err)
 		}
 	})

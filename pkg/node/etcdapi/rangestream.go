@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -16,9 +15,8 @@ import (
 // another endpoint.
 var errListElsewhere = status.Error(codes.Unimplemented, "netsy: this node can't serve now: use Range, or another node")
 
-// rangeStream answers a read in parts. A slow client blocks only its own stream. The method can't be named RangeStream,
-// because etcd 3.7's KVServer declares that method with a type that etcd 3.6 lacks.
-func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error {
+// RangeStream answers a read in parts. A slow client blocks only its own stream.
+func (s *kvServer) RangeStream(req *pb.RangeRequest, g pb.KV_RangeStreamServer) error {
 	if err := checkRangeStream(req); err != nil {
 		return err
 	}
@@ -49,21 +47,15 @@ func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 			s.fill(part.Header)
 			s.metrics.ranges.Inc()
 		}
-		msg := partOf(part)
+		msg := &pb.RangeStreamResponse{RangeResponse: part}
 		next.keepUntilSent(ctx, msg)
 		next = nil
-		if err := g.SendMsg(msg); err != nil || last {
+		if err := g.Send(msg); err != nil || last {
 			return err
 		}
 		next, err = s.budget.streams.reserve(ctx, mvcc.PartFootprint)
 		return err
 	}))
-}
-
-// partOf wraps r as a RangeStreamResponse. etcd 3.6 has no such message, but ResponseOp has the same encoding, because
-// its first field is also a RangeResponse.
-func partOf(r *pb.RangeResponse) *pb.ResponseOp {
-	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: r}}
 }
 
 // checkRangeStream refuses sorts and filters, which can't be streamed, with etcd's messages. It also refuses a sort

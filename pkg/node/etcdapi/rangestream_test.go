@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
-	"reflect"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,29 +16,23 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
-const rangeStream = "/etcdserverpb.KV/RangeStream"
-
 // partStream is the client's side of a RangeStream.
-type partStream struct{ grpc.ClientStream }
+type partStream struct{ pb.KV_RangeStreamClient }
 
 func openRangeStream(ctx context.Context, conn *grpc.ClientConn, req *pb.RangeRequest) (partStream, error) {
-	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, rangeStream)
-	if err == nil {
-		err = errors.Join(s.SendMsg(req), s.CloseSend())
-	}
+	s, err := pb.NewKVClient(conn).RangeStream(ctx, req)
 	return partStream{s}, err
 }
 
-// next returns the next part; ResponseOp is encoded like the message that etcd 3.6 doesn't have.
+// next returns the next part.
 func (s partStream) next() (*pb.RangeResponse, error) {
-	var part pb.ResponseOp
-	err := s.RecvMsg(&part)
-	return part.GetResponseRange(), err
+	part, err := s.Recv()
+	return part.GetRangeResponse(), err
 }
 
 // rest merges the parts that are left, as protobuf does.
@@ -53,10 +46,7 @@ func (s partStream) rest() (*pb.RangeResponse, int, error) {
 		if err != nil {
 			return nil, parts, err
 		}
-		b, err := etcdmsg.Marshal(part)
-		if err = errors.Join(err, etcdmsg.Unmarshal(b, &all)); err != nil {
-			return nil, parts, err
-		}
+		proto.Merge(&all, part)
 	}
 }
 
@@ -98,7 +88,7 @@ func TestRangeStreamIsRange(t *testing.T) {
 		if wantErr != nil || err != nil {
 			t.Fatal(wantErr, err)
 		}
-		if !reflect.DeepEqual(got, want) {
+		if !proto.Equal(got, want) {
 			t.Errorf("%v: got\n%.500s\nwant\n%.500s", req, got, want)
 		}
 		if parts > 1 {
@@ -115,21 +105,21 @@ func TestRangeStreamRefusals(t *testing.T) {
 	order := status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
 	filter := status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
 	for _, c := range []struct {
-		req  pb.RangeRequest
+		req  *pb.RangeRequest
 		want error
 	}{
-		{pb.RangeRequest{}, rpctypes.ErrGRPCEmptyKey},
-		{pb.RangeRequest{Key: []byte("k"), SortOrder: 3}, rpctypes.ErrGRPCInvalidSortOption},
-		{pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_DESCEND}, order},
-		{pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_ASCEND, SortTarget: pb.RangeRequest_MOD}, order},
-		{pb.RangeRequest{Key: []byte("k"), SortTarget: pb.RangeRequest_VALUE}, order},
-		{pb.RangeRequest{Key: []byte("k"), MinModRevision: 1}, filter},
-		{pb.RangeRequest{Key: []byte("k"), MaxModRevision: 1}, filter},
-		{pb.RangeRequest{Key: []byte("k"), MinCreateRevision: 1}, filter},
-		{pb.RangeRequest{Key: []byte("k"), MaxCreateRevision: 1, CountOnly: true}, filter},
-		{pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte{0}, Revision: 1 << 40}, rpctypes.ErrGRPCFutureRev},
+		{&pb.RangeRequest{}, rpctypes.ErrGRPCEmptyKey},
+		{&pb.RangeRequest{Key: []byte("k"), SortOrder: 3}, rpctypes.ErrGRPCInvalidSortOption},
+		{&pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_DESCEND}, order},
+		{&pb.RangeRequest{Key: []byte("k"), SortOrder: pb.RangeRequest_ASCEND, SortTarget: pb.RangeRequest_MOD}, order},
+		{&pb.RangeRequest{Key: []byte("k"), SortTarget: pb.RangeRequest_VALUE}, order},
+		{&pb.RangeRequest{Key: []byte("k"), MinModRevision: 1}, filter},
+		{&pb.RangeRequest{Key: []byte("k"), MaxModRevision: 1}, filter},
+		{&pb.RangeRequest{Key: []byte("k"), MinCreateRevision: 1}, filter},
+		{&pb.RangeRequest{Key: []byte("k"), MaxCreateRevision: 1, CountOnly: true}, filter},
+		{&pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte{0}, Revision: 1 << 40}, rpctypes.ErrGRPCFutureRev},
 	} {
-		_, _, err := streamed(t.Context(), conn, &c.req)
+		_, _, err := streamed(t.Context(), conn, c.req)
 		wantErr(t, err, c.want)
 	}
 }
@@ -169,7 +159,7 @@ func TestRangeStreamUnread(t *testing.T) {
 	wantErr(t, err, rpctypes.ErrGRPCCompacted)
 }
 
-// Reflection lists etcd's services and describes KV, although the descriptor lacks RangeStream.
+// Reflection lists etcd's services and describes KV.
 func TestReflection(t *testing.T) {
 	conn := start(t, etcdapi.ProfileKubernetes).dial(t, "admin")
 	s, err := grpc_reflection_v1.NewServerReflectionClient(conn).ServerReflectionInfo(t.Context())

@@ -7,7 +7,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -34,7 +33,7 @@ func TestRefusalAfterTheKeyIsWritten(t *testing.T) {
 }
 
 type contextStream struct {
-	grpc.ServerStream
+	pb.KV_RangeStreamServer
 	ctx context.Context
 }
 
@@ -45,7 +44,7 @@ func TestRefusedStreamIsUnimplemented(t *testing.T) {
 	inBubble(t, watch.Options{}, func(b *bubble) {
 		n := b.node()
 		n.refuses.Store(true)
-		err := (&kvServer{Server: n.Server}).rangeStream(&pb.RangeRequest{Key: []byte("k")}, contextStream{ctx: b.trusted()})
+		err := (&kvServer{Server: n.Server}).RangeStream(&pb.RangeRequest{Key: []byte("k")}, contextStream{ctx: b.trusted()})
 		if status.Code(err) != codes.Unimplemented {
 			t.Errorf("got %v, want the code Unimplemented", err)
 		}

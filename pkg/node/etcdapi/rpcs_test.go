@@ -4,16 +4,17 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 )
 
 // rpc is one method of etcd's API, known by its descriptor only.
@@ -24,16 +25,14 @@ type rpc struct {
 	server bool   // the server streams
 }
 
-// etcdRPCs lists every RPC that etcd 3.6 declares, and the one that 3.7 added. Those that need a lease come before
+// etcdRPCs lists every RPC that etcd declares. Those that need a lease come before
 // the one that revokes it.
 func etcdRPCs(t *testing.T) []rpc {
 	t.Helper()
-	out := []rpc{{name: "KV.RangeStream", method: rangeStream, server: true}}
-	for _, path := range []string{"v3lock.proto", "v3election.proto", "rpc.proto"} {
-		file, err := protoregistry.GlobalFiles.FindFileByPath(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+	var out []rpc
+	files := lockpb.Files()
+	slices.SortFunc(files, func(a, b protoreflect.FileDescriptor) int { return strings.Compare(b.Path(), a.Path()) }) // Lock first
+	for _, file := range append(files, pb.File_rpc_proto) {
 		for i := range file.Services().Len() {
 			s := file.Services().Get(i)
 			for j := range s.Methods().Len() {
@@ -41,7 +40,7 @@ func etcdRPCs(t *testing.T) []rpc {
 			}
 		}
 	}
-	if len(out) < 47 { // etcd 3.6 has 48: an empty list would prove nothing
+	if len(out) < 49 { // etcd 3.7 has 49: an empty list would prove nothing
 		t.Fatalf("only %d RPCs found", len(out))
 	}
 	return out
@@ -95,15 +94,15 @@ func request(name string) any {
 	case "Lease.LeaseRevoke":
 		return &pb.LeaseRevokeRequest{ID: aLease}
 	case "Lock.Lock":
-		return &v3lockpb.LockRequest{Name: []byte("lock"), Lease: aLease}
+		return &lockpb.LockRequest{Name: []byte("lock"), Lease: aLease}
 	case "Lock.Unlock":
-		return &v3lockpb.UnlockRequest{Key: []byte("lock/2a")}
+		return &lockpb.UnlockRequest{Key: []byte("lock/2a")}
 	case "Election.Campaign":
-		return &v3electionpb.CampaignRequest{Name: []byte("election"), Lease: aLease}
+		return &lockpb.CampaignRequest{Name: []byte("election"), Lease: aLease}
 	case "Election.Proclaim", "Election.Resign": // both take a key that was never created
-		return &v3electionpb.ProclaimRequest{Leader: &v3electionpb.LeaderKey{Key: []byte("other")}}
+		return &lockpb.ProclaimRequest{Leader: &lockpb.LeaderKey{Key: []byte("other")}}
 	case "Election.Leader", "Election.Observe":
-		return &v3electionpb.LeaderRequest{Name: []byte("election")}
+		return &lockpb.LeaderRequest{Name: []byte("election")}
 	case "Watch.Watch":
 		return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}
 	case "Auth.Authenticate":

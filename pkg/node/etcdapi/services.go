@@ -26,7 +26,7 @@ var (
 )
 
 // services returns etcd's services, with the rule for each RPC. An RPC that isn't listed can't be called. The generated
-// descriptors are not used, because they have no place for the rules, and lack etcd 3.7's RangeStream.
+// descriptors are not used, because they have no place for the rules.
 func (s *Server) services() []grpc.ServiceDesc {
 	kv, lease, watch := &kvServer{Server: s}, &leaseServer{Server: s}, s.watch
 	cluster, maintenance, users := &clusterServer{Server: s}, &maintenanceServer{Server: s}, &authServer{s}
@@ -34,7 +34,7 @@ func (s *Server) services() []grpc.ServiceDesc {
 	return []grpc.ServiceDesc{
 		s.service("etcdserverpb.KV", "rpc.proto",
 			unary("Range", byKeys, kv.Range),
-			serverStream[pb.RangeRequest, pb.ResponseOp]("RangeStream", byKeys, kv.rangeStream),
+			serverStream[pb.RangeRequest, pb.RangeStreamResponse]("RangeStream", byKeys, kv.RangeStream),
 			unary("Put", byKeys, kv.Put),
 			unary("DeleteRange", byKeys, kv.DeleteRange),
 			unary("Txn", byKeys, kv.Txn),

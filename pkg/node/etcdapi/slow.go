@@ -11,8 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/kv/kube"
@@ -131,14 +131,14 @@ func (s *Server) logIfSlow(t *timing, method string, req, resp any, err error) {
 	}
 	responseBytes := 0
 	if err == nil {
-		responseBytes = etcdmsg.Size(resp.(etcdmsg.Message))
+		responseBytes = proto.Size(resp.(proto.Message))
 	}
 	round := func(d time.Duration) time.Duration { return d.Round(time.Microsecond) }
 	client := s.clientOf(t)
 	s.o.Logger.Warn("request took too long", "event", logevent.SlowRequest, "method", method,
 		"key", loggedKey(r.key), "range_end", loggedKey(r.end),
 		"client", client.Address, "user", text.Printable(client.Name),
-		"request_bytes", etcdmsg.Size(req.(etcdmsg.Message)), "response_bytes", responseBytes,
+		"request_bytes", proto.Size(req.(proto.Message)), "response_bytes", responseBytes,
 		"code", status.Code(err).String(), "took", round(took),
 		"finding_primary", round(spent(findingPrimary)), "at_primary", round(spent(atPrimary)),
 		"awaiting_memory", round(spent(awaitingMemory)), "on_node", round(took-remote-spent(awaitingMemory)),

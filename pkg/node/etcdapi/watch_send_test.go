@@ -19,7 +19,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
-	"google.golang.org/protobuf/protoadapt"
 	"pgregory.net/rapid"
 
 	"github.com/netsy-io/netsy/pkg/kv/watch"
@@ -258,7 +257,7 @@ func TestEventsAreWrittenAsByProtojson(t *testing.T) {
 		var out countingBuffer
 		line := eventsLine{watch.Response{Own: r}}
 		err := line.write(&out)
-		want := `{"result":` + compact(jsonFormat.Marshal(protoadapt.MessageV2Of(r))) + "}"
+		want := `{"result":` + compact(jsonFormat.Marshal(r)) + "}"
 		if got := compact(out.text, err); got != want {
 			t.Fatalf("got %.500s, want %.500s", got, want)
 		}

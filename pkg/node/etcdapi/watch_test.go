@@ -12,7 +12,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
@@ -143,11 +142,7 @@ func (w watchClient) next() string {
 	}
 	s := fmt.Sprintf("%d@%d created=%v canceled=%v compact=%d", resp.WatchId, resp.Header.Revision, resp.Created, resp.Canceled, resp.CompactRevision)
 	for _, e := range resp.Events {
-		prev := mvccpb.KeyValue{}
-		if e.PrevKv != nil {
-			prev = *e.PrevKv
-		}
-		s += fmt.Sprintf(" %s=%s(%s)", e.Kv.Key, e.Kv.Value, prev.Value)
+		s += fmt.Sprintf(" %s=%s(%s)", e.Kv.Key, e.Kv.Value, e.PrevKv.GetValue())
 	}
 	return s
 }

@@ -3,7 +3,8 @@ package primary
 import (
 	"sync/atomic"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/netsy-io/netsy/pkg/kv/limit"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 )
@@ -26,7 +27,7 @@ type throttle struct {
 }
 
 // storing is a request that may store values. Only these requests are rejected for lack of space.
-type storing etcdmsg.Message
+type storing proto.Message
 
 // admit returns an error if values of the given size can't be stored now, because the backlog is full, the disk is
 // nearly full, or the quota is reached. Deletes need no such check, because the number of existing keys limits the

@@ -14,7 +14,7 @@ import (
 func TestBatchIsFull(t *testing.T) {
 	large := make([]byte, maxBatchBytes/4)
 	tombstone := func() *mvcc.Change {
-		return &mvcc.Change{Events: []*mvccpb.Event{{Type: mvccpb.DELETE, PrevKv: &mvccpb.KeyValue{Value: large}}}}
+		return &mvcc.Change{Events: []*mvccpb.Event{{Type: mvccpb.Event_DELETE, PrevKv: &mvccpb.KeyValue{Value: large}}}}
 	}
 	for name, tc := range map[string]struct {
 		change func() *mvcc.Change

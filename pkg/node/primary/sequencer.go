@@ -6,7 +6,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 )
 
@@ -35,7 +36,7 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 func (t *Term) proposeUncharged(ctx context.Context, values storing, keys iter.Seq[[]byte], eval evaluator) (any, error) {
 	var size int64
 	if values != nil {
-		size = int64(etcdmsg.Size(values))
+		size = int64(proto.Size(values))
 		if err := t.space.slowDown(ctx, size); err != nil {
 			return nil, err
 		}

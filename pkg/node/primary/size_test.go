@@ -136,7 +136,7 @@ func TestTenantQuotaHoldsForWritesAtOnce(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	makeUsers(t, m)
-	grant := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("t/"), RangeEnd: []byte("t0"), PermType: authpb.WRITE}}
+	grant := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("t/"), RangeEnd: []byte("t0"), PermType: authpb.Permission_WRITE}}
 	if _, err := m.term.Administer(trusted(t), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
@@ -126,7 +126,7 @@ func (u *users) admitTenant(ctx context.Context, values storing) error {
 		return nil
 	}
 	switch a := accessOf(ctx, u.cfg.Store); {
-	case values != nil && !u.tenants.Room(a, int64(etcdmsg.Size(values))):
+	case values != nil && !u.tenants.Room(a, int64(proto.Size(values))):
 		return ErrTenantQuota
 	case !u.tenants.Wait(ctx, a, u.term.Over()):
 		return ErrTenantWrites
@@ -146,5 +146,5 @@ func (u *users) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 	if p.values == nil || !u.tenants.Any() {
 		return true
 	}
-	return u.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(etcdmsg.Size(p.values)))
+	return u.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(proto.Size(p.values)))
 }

@@ -28,7 +28,7 @@ func makeUsers(t *testing.T, m *machine) {
 		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},
 		{AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe"}},
 		{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: "r"}},
-		{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("own"), PermType: authpb.READWRITE}}},
+		{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("own"), PermType: authpb.Permission_READWRITE}}},
 		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "joe", Role: "r"}},
 		{AuthEnable: &pb.AuthEnableRequest{}},
 	} {

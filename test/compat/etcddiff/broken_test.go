@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // broken lists plausible server bugs, which are injected in front of a real etcd. The comparison must detect each.
@@ -49,7 +50,7 @@ var broken = []struct {
 	{"compacted has another code", onError(rpctypes.ErrGRPCCompacted, status.Error(codes.Internal, "etcdserver: mvcc: required revision has been compacted"))},
 	{"future revision has another message", onError(rpctypes.ErrGRPCFutureRev, status.Error(codes.OutOfRange, "future"))},
 	{"watch loses a delete", onEvents(func(r *pb.WatchResponse) {
-		r.Events = slices.DeleteFunc(r.Events, func(e *mvccpb.Event) bool { return e.Type == mvccpb.DELETE })
+		r.Events = slices.DeleteFunc(r.Events, func(e *mvccpb.Event) bool { return e.Type == mvccpb.Event_DELETE })
 	})},
 	{"watch has no prev_kv", onEvents(func(r *pb.WatchResponse) {
 		for _, e := range r.Events {
@@ -141,9 +142,8 @@ func changeCompares(r *pb.TxnRequest, from, to pb.Compare_CompareResult) {
 	r.Compare = slices.Clone(r.Compare)
 	for i, c := range r.Compare {
 		if c.Result == from {
-			changed := *c
-			changed.Result = to
-			r.Compare[i] = &changed
+			r.Compare[i] = proto.CloneOf(c)
+			r.Compare[i].Result = to
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package etcddiff
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -40,20 +41,20 @@ func testMain(m *testing.M) int {
 }
 
 // startSubject starts the server that is compared with etcd.
-func startSubject(ctx context.Context, dir string, flags ...string) (*server, error) {
+func startSubject(ctx context.Context, t testing.TB, flags ...string) (*server, error) {
 	if netsyBinary == "" {
-		return startEtcd(ctx, dir)
+		return startEtcd(ctx, t, "etcd")
 	}
 	if os.Getenv("NETSY_TEST_TARGET") == "netsy-replica" {
 		flags = append(flags, "--nodes", "3", "--replica")
 	}
-	return startNetsy(ctx, netsyBinary, dir, flags...)
+	return startNetsy(ctx, netsyBinary, t.TempDir(), flags...)
 }
 
 // subjectFor starts a server that ends with the test.
 func subjectFor(t *testing.T) *server {
 	t.Helper()
-	s, err := startSubject(t.Context(), t.TempDir())
+	s, err := startSubject(t.Context(), t)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +71,7 @@ type pairs struct {
 	t     testing.TB
 	opts  []grpc.DialOption // for a subject that is a broken etcd
 	flags []string          // passed to Netsy
-	etcd  string            // the reference etcd's binary; if empty, etcd runs in process
+	etcd  string            // the reference program, if it is not etcd 3.6
 	made  *session
 }
 
@@ -78,21 +79,15 @@ func (p *pairs) get(ctx context.Context) (*session, error) {
 	if p.made != nil {
 		return p.made, nil
 	}
-	var etcd *server
-	var err error
-	if p.etcd != "" {
-		etcd, err = startEtcdProcess(ctx, p.etcd, p.t.TempDir())
-	} else {
-		etcd, err = startEtcd(ctx, p.t.TempDir())
-	}
+	etcd, err := startEtcd(ctx, p.t, cmp.Or(p.etcd, "etcd"))
 	if err != nil {
 		return nil, err
 	}
 	var subject *server
 	if p.opts != nil {
-		subject, err = startEtcd(ctx, p.t.TempDir(), p.opts...)
+		subject, err = startEtcd(ctx, p.t, "etcd", p.opts...)
 	} else {
-		subject, err = startSubject(ctx, p.t.TempDir(), p.flags...)
+		subject, err = startSubject(ctx, p.t, p.flags...)
 	}
 	if err != nil {
 		return nil, errors.Join(err, etcd.close())

@@ -12,5 +12,5 @@
 // NETSY_TEST_TARGET=etcd selects a second etcd, to validate the harness: it must find no differences except those that
 // broken_test.go injects.
 //
-// The reference is an in-process etcd 3.6. TestSameStreams uses etcd 3.7, which has RangeStream.
+// The reference is etcd 3.6. TestSameStreams uses etcd 3.7, which has RangeStream.
 package etcddiff

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"regexp"
 	"strings"
@@ -17,13 +16,7 @@ import (
 // TestSameGateway sends the same JSON to both gateways. Ids differ, and so do revisions, because Netsy's leases consume
 // them. The codes of KV errors within Lock and Election also differ, because etcd returns Unknown for all.
 func TestSameGateway(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	// etcd's gateway dials the configured port, so it can't be 0.
-	etcd, err := startEtcdAt(t.Context(), l.Addr().String(), t.TempDir())
+	etcd, err := startEtcd(t.Context(), t, "etcd")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 )
 
 // request is any of the requests in etcdserverpb that a case may hold.
 type request interface {
 	fmt.Stringer
-	Size() int
+	proto.Message
 }
 
 var (

@@ -2,6 +2,7 @@ package etcddiff
 
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // Generated requests are relative. Revisions count from the start of the case, and leases are named by slot, because
@@ -49,29 +50,29 @@ func (p place) resolve(req request) request {
 	case *pb.TxnRequest:
 		return p.txnRequest(r)
 	case *pb.CompactionRequest:
-		c := *r
+		c := proto.CloneOf(r)
 		c.Revision = p.rev(r.Revision)
-		return &c
+		return c
 	case *pb.WatchCreateRequest:
-		c := *r
+		c := proto.CloneOf(r)
 		c.StartRevision = p.rev(r.StartRevision)
-		return &c
+		return c
 	}
 	return req
 }
 
 func (p place) rangeRequest(r *pb.RangeRequest) *pb.RangeRequest {
-	c := *r
+	c := proto.CloneOf(r)
 	for _, rev := range []*int64{&c.Revision, &c.MinModRevision, &c.MaxModRevision, &c.MinCreateRevision, &c.MaxCreateRevision} {
 		*rev = p.rev(*rev)
 	}
-	return &c
+	return c
 }
 
 func (p place) putRequest(r *pb.PutRequest) *pb.PutRequest {
-	c := *r
+	c := proto.CloneOf(r)
 	c.Lease = p.lease(r.Lease)
-	return &c
+	return c
 }
 
 func (p place) txnRequest(r *pb.TxnRequest) *pb.TxnRequest {
@@ -89,7 +90,7 @@ func (p place) txnRequest(r *pb.TxnRequest) *pb.TxnRequest {
 }
 
 func (p place) compare(r *pb.Compare) *pb.Compare {
-	c := *r
+	c := proto.CloneOf(r)
 	switch v := r.TargetUnion.(type) {
 	case *pb.Compare_ModRevision:
 		c.TargetUnion = &pb.Compare_ModRevision{ModRevision: p.rev(v.ModRevision)}
@@ -98,7 +99,7 @@ func (p place) compare(r *pb.Compare) *pb.Compare {
 	case *pb.Compare_Lease:
 		c.TargetUnion = &pb.Compare_Lease{Lease: p.lease(v.Lease)}
 	}
-	return &c
+	return c
 }
 
 func (p place) requestOp(op *pb.RequestOp) *pb.RequestOp {

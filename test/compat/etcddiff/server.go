@@ -9,14 +9,19 @@ import (
 	"io"
 	"net/url"
 	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
+	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
-	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // access holds a server's endpoints and the paths of the client's certificates. If CA is empty, the endpoints use plain
@@ -69,35 +74,35 @@ func connect(a access, stop func() error, opts ...grpc.DialOption) (*server, err
 	}, nil
 }
 
-// startEtcd runs an empty etcd within this process.
-func startEtcd(ctx context.Context, dir string, opts ...grpc.DialOption) (*server, error) {
-	return startEtcdAt(ctx, "127.0.0.1:0", dir, opts...)
+// startEtcd runs an empty etcd. program is its name in package tools.
+func startEtcd(ctx context.Context, t testing.TB, program string, opts ...grpc.DialOption) (*server, error) {
+	client, peer := "http://"+testutil.FreeAddr(t), "http://"+testutil.FreeAddr(t)
+	p := proc.Start(t, proc.Config{Name: program, Binary: program, LogFile: filepath.Join(t.TempDir(), "log"), Args: []string{
+		"--data-dir", "data", "--unsafe-no-fsync", "--bcrypt-cost", "4", "--log-level", "error",
+		"--listen-client-urls", client, "--advertise-client-urls", client,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default=" + peer,
+	}})
+	stop := func() error {
+		p.Signal(syscall.SIGKILL)
+		<-p.Done
+		return nil
+	}
+	if err := awaitEtcd(ctx, client); err != nil {
+		return nil, errors.Join(fmt.Errorf("start %s: %w", program, err), stop())
+	}
+	return connect(access{Endpoints: []string{client}}, stop, opts...)
 }
 
-func startEtcdAt(ctx context.Context, address, dir string, opts ...grpc.DialOption) (*server, error) {
-	free := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
-	clients := []url.URL{{Scheme: "http", Host: address}}
-	cfg := embed.NewConfig()
-	cfg.Dir = dir
-	cfg.UnsafeNoFsync = true // the data is discarded after the test
-	cfg.BcryptCost = 4       // the minimum
-	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = clients, clients
-	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = free, free
-	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
-	cfg.LogLevel = "panic" // it logs its own shutdown as an error
-	e, err := embed.StartEtcd(cfg)
+// awaitEtcd waits until etcd answers. It has its own connection, because broken_test.go alters the server's.
+func awaitEtcd(ctx context.Context, endpoint string) error {
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
+	defer cancel()
+	s, err := connect(access{Endpoints: []string{endpoint}}, func() error { return nil })
 	if err != nil {
-		return nil, fmt.Errorf("start etcd: %w", err)
+		return err
 	}
-	stop := func() error { e.Close(); return nil }
-	select {
-	case <-e.Server.ReadyNotify():
-	case err := <-e.Err():
-		return nil, errors.Join(fmt.Errorf("etcd ended while it started: %w", err), stop())
-	case <-ctx.Done():
-		return nil, errors.Join(fmt.Errorf("start etcd: %w", ctx.Err()), stop())
-	}
-	return connect(access{Endpoints: []string{"http://" + e.Clients[0].Addr().String()}}, stop, opts...)
+	_, err = s.KV.Range(ctx, everything, grpc.WaitForReady(true))
+	return errors.Join(err, s.close())
 }
 
 // startNetsy runs the development server built from this repository, with an empty store. It

@@ -5,8 +5,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"pgregory.net/rapid"
-
-	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // TestSameStreams is TestSame against etcd 3.7, with each range also requested as a stream.
@@ -14,7 +12,7 @@ func TestSameStreams(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds another etcd")
 	}
-	p := &pairs{t: t, etcd: tools.Path(t, "etcd@3.7")}
+	p := &pairs{t: t, etcd: "etcd@3.7"}
 	defer p.discard()
 	rapid.Check(t, func(rt *rapid.T) {
 		var steps []request

@@ -33,7 +33,7 @@ var (
 		user, role, on := genUser.Draw(t, "user"), genRole.Draw(t, "role"), genPermitted.Draw(t, "range")
 		return pick[request](
 			&pb.AuthRoleGrantPermissionRequest{Name: role, Perm: &authpb.Permission{Key: []byte(on[0]), RangeEnd: []byte(on[1]), PermType: authpb.Permission_Type(upTo(2).Draw(t, "type"))}},
-			&pb.AuthRoleGrantPermissionRequest{Name: role, Perm: &authpb.Permission{Key: []byte(on[0]), RangeEnd: []byte(on[1]), PermType: authpb.READWRITE}},
+			&pb.AuthRoleGrantPermissionRequest{Name: role, Perm: &authpb.Permission{Key: []byte(on[0]), RangeEnd: []byte(on[1]), PermType: authpb.Permission_READWRITE}},
 			&pb.AuthUserGrantRoleRequest{User: user, Role: role},
 			&pb.AuthUserGrantRoleRequest{User: user, Role: role},
 			&pb.AuthRoleAddRequest{Name: role},

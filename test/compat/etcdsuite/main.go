@@ -1,9 +1,9 @@
 // Command etcdsuite runs etcd's own tests against Netsy.
 //
-// It runs the client-facing tests of go.etcd.io/etcd/tests/v3, at the version in go.mod. The functions that start etcd
-// are replaced at compile time by those in seam/. leftout.go lists the tests that can't run against another server, and
-// exceptions.go the known failures. The command fails on any other failure, if a known failure passes, or if fewer
-// tests run than expected.
+// It runs the client-facing tests of go.etcd.io/etcd/tests/v3, at the version in test/tools/etcd-3.6. The functions
+// that start etcd are replaced at compile time by those in seam/. leftout.go lists the tests that can't run against
+// another server, and exceptions.go the known failures. The command fails on any other failure, if a known failure
+// passes, or if fewer tests run than expected.
 package main
 
 import (
@@ -74,7 +74,8 @@ func run(ctx context.Context, args []string) error {
 		least = 0
 	}
 	verdict, err := upstream.Run(ctx, work, upstream.Options{
-		Module: upstreamModule, Overlay: writeOverlay, Packages: packages, Prefix: upstreamModule + "/", Pattern: *pattern, Count: *count, Parallel: *parallel,
+		Dir: "../../tools/etcd-3.6", Module: upstreamModule,
+		Overlay: writeOverlay, Packages: packages, Prefix: upstreamModule + "/", Pattern: *pattern, Count: *count, Parallel: *parallel,
 		Timeout: suiteTimeout, Flags: []string{"-tags", "integration"}, Exceptions: exceptions(), Least: least, Verbose: *verbose,
 		Env: []string{"NETSY_TEST_SERVER=" + server, "NETSY_TEST_SERVER_DATA=" + data},
 	})

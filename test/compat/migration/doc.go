@@ -1,3 +1,3 @@
-// Package migration tests migration from etcd to Netsy and back. Real etcd servers write and read the files: 3.6 in
-// process, and 3.5 as a subprocess and through testdata.
+// Package migration tests migration from etcd to Netsy and back. Real etcd servers write and read the files: 3.6,
+// and 3.5, which also wrote the files in testdata.
 package migration

@@ -3,16 +3,18 @@ package migration
 import (
 	"context"
 	"io"
-	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
-	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
+
+	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // patience bounds each wait for another system; none takes more than seconds.
@@ -25,48 +27,41 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// etcd is a real etcd in this process.
+// etcd is a real etcd.
 type etcd struct {
 	*clientv3.Client
-	server *embed.Etcd
+	server *proc.Proc
 }
 
-// startEtcd starts etcd with dir as its data directory.
+// startEtcd starts etcd 3.6 with dir as its data directory.
 func startEtcd(t testing.TB, dir string) *etcd {
 	t.Helper()
-	free := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
-	cfg := embed.NewConfig()
-	cfg.Dir = dir
-	cfg.UnsafeNoFsync = true // the data is discarded after the test
-	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = free, free
-	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = free, free
-	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
-	cfg.LogLevel = "panic" // it logs its own shutdown as an error
-	server, err := embed.StartEtcd(cfg)
-	check(t, err)
-	e := &etcd{server: server}
-	t.Cleanup(e.stop)
-	select {
-	case <-server.Server.ReadyNotify():
-	case err := <-server.Err():
-		t.Fatal(err)
-	case <-time.After(patience):
-		t.Fatal("etcd doesn't start")
-	}
-	e.Client, err = clientv3.New(clientv3.Config{Endpoints: []string{"http://" + server.Clients[0].Addr().String()}, DialTimeout: patience, Logger: zap.NewNop()})
-	check(t, err)
-	return e
+	return startProgram(t, "etcd", dir)
 }
 
-// stop stops etcd. It is idempotent.
+// startProgram starts the etcd that package tools knows by the given name.
+func startProgram(t testing.TB, program, dir string) *etcd {
+	t.Helper()
+	client, peer := "http://"+testutil.FreeAddr(t), "http://"+testutil.FreeAddr(t)
+	return serve(t, client, program, "--data-dir", dir, "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
+}
+
+// serve runs a server until the test ends, and returns once it answers.
+func serve(t testing.TB, endpoint, program string, args ...string) *etcd {
+	t.Helper()
+	p := proc.Start(t, proc.Config{Name: filepath.Base(program), Binary: program, Args: args, LogFile: filepath.Join(t.TempDir(), "log")})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience, Logger: zap.NewNop()})
+	check(t, err)
+	t.Cleanup(func() { c.Close() })
+	revision(t, c)
+	return &etcd{c, p}
+}
+
+// stop stops etcd cleanly.
 func (e *etcd) stop() {
-	if e.Client != nil {
-		e.Client.Close()
-	}
-	if e.server != nil {
-		e.server.Close()
-	}
-	e.Client, e.server = nil, nil
+	e.Close()
+	e.server.Stop()
 }
 
 // save is the equivalent of `etcdctl snapshot save`. The server appends the hash.
@@ -84,15 +79,14 @@ func (e *etcd) save(t testing.TB) string {
 	return path
 }
 
-// restore does what `etcdutl snapshot restore` does, and starts etcd on it.
+// restore runs `etcdutl snapshot restore`, and starts etcd on the result.
 func restore(t testing.TB, file string) *etcd {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "restored")
-	cfg := embed.NewConfig()
-	check(t, etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: file, OutputDataDir: dir, Name: cfg.Name, PeerURLs: []string{"http://127.0.0.1:0"},
-		InitialCluster: cfg.Name + "=http://127.0.0.1:0", InitialClusterToken: "restored",
-	}))
+	out, err := exec.CommandContext(within(t), tools.Path(t, "etcdutl"), "snapshot", "restore", file, "--data-dir", dir).CombinedOutput()
+	if err != nil {
+		t.Fatalf("etcdutl: %v\n%s", err, out)
+	}
 	return startEtcd(t, dir)
 }
 

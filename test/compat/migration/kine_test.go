@@ -47,7 +47,7 @@ func startKine(t *testing.T) *clientv3.Client {
 	t.Helper()
 	dir := t.TempDir()
 	socket := "unix://" + filepath.Join(dir, "kine.sock")
-	return serve(t, socket, tools.Path(t, "kine"), "--listen-address", socket, "--metrics-bind-address", "0", "--endpoint", "sqlite://"+filepath.Join(dir, "state.db"))
+	return serve(t, socket, tools.Path(t, "kine"), "--listen-address", socket, "--metrics-bind-address", "0", "--endpoint", "sqlite://"+filepath.Join(dir, "state.db")).Client
 }
 
 // writeLikeKubernetes creates, updates and deletes keys with single-key transactions, the only kind that kine supports.

@@ -3,44 +3,20 @@ package migration
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
-	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/test/internal/proc"
-	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // TestLive imports the current state of a running etcd, authenticating as root.
 func TestLive(t *testing.T) {
-	t.Run("3.5", func(t *testing.T) { live(t, "3.5.", startEtcd35(t)) })
+	t.Run("3.5", func(t *testing.T) { live(t, "3.5.", startProgram(t, "etcd@3.5", t.TempDir()).Client) })
 	t.Run("3.6", func(t *testing.T) { live(t, "3.6.", startEtcd(t, t.TempDir()).Client) })
-}
-
-// startEtcd35 runs etcd 3.5 as a subprocess, because it can't be linked together with 3.6.
-func startEtcd35(t *testing.T) *clientv3.Client {
-	t.Helper()
-	dir := t.TempDir()
-	client, peer := "http://"+testutil.FreeAddr(t), "http://"+testutil.FreeAddr(t)
-	return serve(t, client, tools.Path(t, "etcd@3.5"), "--data-dir", filepath.Join(dir, "data"), "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
-		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
-}
-
-// serve runs a server until the test ends, and returns a client once it answers.
-func serve(t *testing.T, endpoint, path string, args ...string) *clientv3.Client {
-	t.Helper()
-	proc.Start(t, proc.Config{Name: filepath.Base(path), Binary: path, Args: args, LogFile: filepath.Join(t.TempDir(), "log")})
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience, Logger: zap.NewNop()})
-	check(t, err)
-	t.Cleanup(func() { c.Close() })
-	revision(t, c)
-	return c
 }
 
 func live(t *testing.T, version string, e *clientv3.Client) {

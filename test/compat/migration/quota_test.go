@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -29,7 +30,7 @@ func (r *records) Next() (record.Record, error) {
 
 // TestQuotasSurviveEtcd: a real etcd runs on a file with quotas, and hands them back in its own snapshot.
 func TestQuotasSurviveEtcd(t *testing.T) {
-	role, err := (&authpb.Role{Name: []byte("tenant")}).Marshal()
+	role, err := proto.Marshal(&authpb.Role{Name: []byte("tenant")})
 	check(t, err)
 	users, err := auth.Import(2, false, 2, nil, map[string][]byte{"tenant": role})
 	check(t, err)

@@ -20,7 +20,7 @@ func (e Event) Live() bool { return e.Rev != 0 && !e.Delete }
 
 // EventOf converts a watch event.
 func EventOf(e *mvccpb.Event) Event {
-	if e.Type == mvccpb.DELETE {
+	if e.Type == mvccpb.Event_DELETE {
 		return Event{Rev: e.Kv.ModRevision, Delete: true, Key: string(e.Kv.Key)}
 	}
 	return EventOfKV(e.Kv)

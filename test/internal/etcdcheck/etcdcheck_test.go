@@ -87,7 +87,7 @@ func valid() *history {
 			sentUpdate:   sent(3, &mvccpb.Event{Kv: a2, PrevKv: a1}),
 			sentProgress: sent(4),
 			sentOther:    sent(5, &mvccpb.Event{Kv: b}),
-			sentDelete:   sent(6, &mvccpb.Event{Type: mvccpb.DELETE, Kv: kv("a", "", 0, 6, 0), PrevKv: a2}),
+			sentDelete:   sent(6, &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv("a", "", 0, 6, 0), PrevKv: a2}),
 			sentLast:     sent(7, &mvccpb.Event{Kv: c}),
 		},
 	}
@@ -117,22 +117,22 @@ var corruptions = map[string]struct {
 	verdict string
 	apply   func(h *history)
 }{
-	"acknowledged write lost in a fail-over": {"Linearization failed", func(h *history) {
+	"acknowledged write lost in a fail-over": {"Linearization illegal", func(h *history) {
 		h.log[4], h.ops[opList].Saw = put(5, record.EpochStartKey, ""), nil
 		h.drop(sentOther)
 	}},
-	"acknowledged write missing in a list": {"Linearization failed", func(h *history) { h.ops[opList].Saw = nil }},
+	"acknowledged write missing in a list": {"Linearization illegal", func(h *history) { h.ops[opList].Saw = nil }},
 	"last write missing in the bucket":     {"was not persisted", func(h *history) { h.log = h.log[:6] }},
 	"other value in the bucket":            {"was not sent by client", func(h *history) { h.log[4] = put(5, "b", "2") }},
 	"refused write made":                   {"was not sent by client", func(h *history) { h.ops[opInDoubt].Outcome = check.Refused }},
-	"condition ignored":                    {"Linearization failed", func(h *history) { h.ops[opDelete].If = 2 }},
+	"condition ignored":                    {"Linearization illegal", func(h *history) { h.ops[opDelete].If = 2 }},
 
-	"stale read": {"Linearization failed", func(h *history) { // right for its revision, and wrong only by its time
+	"stale read": {"Linearization illegal", func(h *history) { // right for its revision, and wrong only by its time
 		h.ops[opList].Rev, h.ops[opList].Saw = 4, h.ops[opRead].Saw
 	}},
 	"stale value under a new revision": {"the model stops at read a", func(h *history) { h.ops[opRead].Saw = h.ops[opSerializable].Saw }},
-	"wrong serializable read":          {"Linearization failed", func(h *history) { h.ops[opSerializable].Rev = 3 }},
-	"wrong read of the past":           {"Failed validating serializable", func(h *history) { h.ops[opRead].At = 2 }},
+	"wrong serializable read":          {"Linearization illegal", func(h *history) { h.ops[opSerializable].Rev = 3 }},
+	"wrong read of the past":           {"Serializable validation failed", func(h *history) { h.ops[opRead].At = 2 }},
 
 	"event dropped":       {"broke Reliable", func(h *history) { h.drop(sentOther) }},
 	"first event dropped": {"broke Resumable", func(h *history) { h.drop(sentCreate) }},
@@ -158,7 +158,7 @@ func TestHistory(t *testing.T) {
 	h.validate(t)
 }
 
-// Each corruption needs a process of its own, because etcd's validators give their verdict by failing a *testing.T.
+// Each corruption needs a process of its own, because Validate gives its verdict by failing a *testing.T.
 func TestCorruptedHistories(t *testing.T) {
 	for name, c := range corruptions {
 		t.Run(name, func(t *testing.T) {

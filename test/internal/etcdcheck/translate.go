@@ -59,7 +59,7 @@ func ownWrites(chunks []objectlog.Chunk) (writes []check.Op) {
 }
 
 // persisted returns the object log as the requests that etcd would have in its WAL. The log has no conditions, so each
-// record gets the condition of the write that claims its revision. The validators reject a request that nobody sent.
+// record gets the condition of the write that claims its revision.
 func persisted(chunks []objectlog.Chunk, ops []check.Op) (requests []model.EtcdRequest) {
 	conditions := map[int64]int64{}
 	for _, o := range ops {
@@ -83,7 +83,7 @@ func untranslatable(o check.Op) bool {
 func operations(ops []check.Op) (out []porcupine.Operation) {
 	for i, o := range ops {
 		out = append(out, porcupine.Operation{
-			ClientId: i, Call: int64(o.Call), Return: int64(o.Return), Metadata: o,
+			ClientId: i, Call: int64(o.Call), Return: int64(o.Return),
 			Input: request(o), Output: model.MaybeEtcdResponse{EtcdResponse: response(o)},
 		})
 	}
@@ -174,8 +174,8 @@ func watchOperations(streams []check.Stream) (watches []model.WatchOperation) {
 
 func watchEvent(e *mvccpb.Event) (out model.WatchEvent) {
 	out.Type, out.Key, out.Value = model.PutOperation, modelKey(string(e.Kv.Key)), model.ToValueOrHash(string(e.Kv.Value))
-	out.Revision, out.IsCreate = e.Kv.ModRevision, (*clientv3.Event)(e).IsCreate()
-	if e.Type == mvccpb.DELETE {
+	out.Revision, out.IsCreate = e.Kv.ModRevision, e.IsCreate()
+	if e.Type == mvccpb.Event_DELETE {
 		out.Type = model.DeleteOperation
 	}
 	if e.PrevKv != nil {

@@ -16,12 +16,12 @@ var programs = map[string]source{
 	"devserver":       netsy{"test", "./devserver"},
 	"fill":            netsy{"test", "./internal/fill"},
 
-	"etcd":           compiled{"test", "go.etcd.io/etcd/server/v3"}, // 3.6, as the product's API
+	"etcd":           compiled{"test/tools/etcd-3.6", "go.etcd.io/etcd/server/v3"},
 	"etcd@3.5":       compiled{"test/tools/etcd-3.5", "go.etcd.io/etcd/server/v3"},
 	"etcd@3.7":       compiled{"test/kubernetes", "go.etcd.io/etcd/server/v3"},
 	"etcdutl@3.7":    compiled{"test/kubernetes", "go.etcd.io/etcd/etcdutl/v3"},
-	"etcdutl":        compiled{"test", "go.etcd.io/etcd/etcdutl/v3"},
-	"etcdctl":        compiled{"test", "go.etcd.io/etcd/etcdctl/v3"},
+	"etcdutl":        compiled{"test/tools/etcd-3.6", "go.etcd.io/etcd/etcdutl/v3"},
+	"etcdctl":        compiled{"test/tools/etcd-3.6", "go.etcd.io/etcd/etcdctl/v3"},
 	"etcd-devserver": compiled{"test/kubernetes", "./conformance/etcdserver"},
 	"kine":           compiled{"test/kubernetes", "github.com/k3s-io/kine"},
 	"t4":             compiled{"test/tools/t4", "github.com/t4db/t4/cmd/t4"},

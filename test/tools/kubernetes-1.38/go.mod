@@ -1,4 +1,4 @@
-// Kubernetes 1.38: 1.38.0's libraries, which include the storage layer, under the release candidate of k8s.io/kubernetes.
+// Kubernetes 1.38: kube-apiserver, and the tests of its storage layer.
 module github.com/netsy-io/netsy/test/tools/kubernetes-1.38
 
 go 1.27.3
@@ -137,7 +137,7 @@ require (
 	k8s.io/kube-scheduler v0.0.0 // indirect
 	k8s.io/kubectl v0.0.0 // indirect
 	k8s.io/kubelet v0.38.0 // indirect
-	k8s.io/kubernetes v1.38.0-rc.0 // indirect
+	k8s.io/kubernetes v1.38.0 // indirect
 	k8s.io/metrics v0.38.0 // indirect
 	k8s.io/mount-utils v0.0.0 // indirect
 	k8s.io/pod-security-admission v0.0.0 // indirect

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -54,7 +54,7 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 		return execute(ctx, req, false, r.Leases, &etcdpb.LeaseLeasesRequest{}, p.Leases)
 	case *pb.ForwardRequest_Users:
 		var change etcdpb.InternalRaftRequest
-		if err := etcdmsg.Unmarshal(r.Users, &change); err != nil {
+		if err := proto.Unmarshal(r.Users, &change); err != nil {
 			return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))
 		}
 		rev, err := p.Administer(ctx, &change)
@@ -87,18 +87,18 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 
 // execute decodes a request, passes it to the given handler, and encodes the response. The argument write is true if
 // the request isn't safe to repeat.
-func execute[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
-	if err := etcdmsg.Unmarshal(body, in); err != nil {
+func execute[Req, Resp proto.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
+	if err := proto.Unmarshal(body, in); err != nil {
 		return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))
 	}
 	out, err := do(ctx, in)
 	if err != nil {
 		return failure(req, err, write)
 	}
-	if n := etcdmsg.Size(out); n > peer.MaxMessageBytes-framing {
+	if n := proto.Size(out); n > peer.MaxMessageBytes-framing {
 		return failure(req, fmt.Errorf("%w: forward: the response has %d bytes, at most %d can be forwarded", primary.ErrUnknownOutcome, n, peer.MaxMessageBytes-framing), true)
 	}
-	b, err := etcdmsg.Marshal(out)
+	b, err := proto.Marshal(out)
 	if err != nil {
 		return failure(req, fmt.Errorf("%w: forward: encoding the response: %w", primary.ErrUnknownOutcome, err), true)
 	}

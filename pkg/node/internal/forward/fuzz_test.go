@@ -7,7 +7,6 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
@@ -22,7 +21,7 @@ func FuzzAnswer(f *testing.F) {
 		}
 		f.Add(b)
 	}
-	body, err := etcdmsg.Marshal(&etcdpb.TxnResponse{Succeeded: true, Header: &etcdpb.ResponseHeader{Revision: 7}})
+	body, err := proto.Marshal(&etcdpb.TxnResponse{Succeeded: true, Header: &etcdpb.ResponseHeader{Revision: 7}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -59,7 +58,7 @@ func FuzzAnswer(f *testing.F) {
 // FuzzRequest passes arbitrary bytes to the server. The answer must match the request, and survive encoding and
 // decoding.
 func FuzzRequest(f *testing.F) {
-	body, err := etcdmsg.Marshal(numbered(3))
+	body, err := proto.Marshal(numbered(3))
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -7,8 +7,8 @@ import (
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -104,7 +104,7 @@ func (c *Client) GrantUnstoredLease(ctx context.Context, ttl int64) (id, granted
 
 // forward sends req, and decodes the response into resp. The argument write is true if the request isn't safe to
 // repeat.
-func (c *Client) forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
+func (c *Client) forward[Req proto.Message, Resp proto.Message](ctx context.Context, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
 	b, err := encode(req)
 	if err != nil {
 		return none, err
@@ -124,11 +124,11 @@ func (c *Client) forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.
 }
 
 // encode marshals req. It rejects oversized requests itself, because gRPC would end the shared stream.
-func encode(req etcdmsg.Message) ([]byte, error) {
-	if etcdmsg.Size(req) > MaxRequestBytes-framing {
+func encode(req proto.Message) ([]byte, error) {
+	if proto.Size(req) > MaxRequestBytes-framing {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	return etcdmsg.Marshal(req)
+	return proto.Marshal(req)
 }
 
 // errBadAnswer means that the Primary's answer doesn't match the request, which may or may not have been executed.
@@ -142,10 +142,10 @@ func asUnknown(err error) error {
 	return err
 }
 
-func decodeResponse(a *pb.ForwardResponse, resp etcdmsg.Message) error {
+func decodeResponse(a *pb.ForwardResponse, resp proto.Message) error {
 	switch x := a.GetAnswer().(type) {
 	case *pb.ForwardResponse_Response:
-		if err := etcdmsg.Unmarshal(x.Response, resp); err != nil {
+		if err := proto.Unmarshal(x.Response, resp); err != nil {
 			return fmt.Errorf("%w: %w", errBadAnswer, err)
 		}
 		return nil

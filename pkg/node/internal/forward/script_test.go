@@ -13,8 +13,8 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/base/etcdmsg"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
@@ -126,10 +126,10 @@ func answerTo(t *testing.T, req *pb.ForwardRequest) *pb.ForwardResponse {
 		a.Answer = &pb.ForwardResponse_Lease{Lease: &pb.LeaseGranted{Id: r.LeaseTtl, Ttl: r.LeaseTtl}}
 	case *pb.ForwardRequest_Txn:
 		in := &etcdpb.TxnRequest{}
-		if err := etcdmsg.Unmarshal(r.Txn, in); err != nil {
+		if err := proto.Unmarshal(r.Txn, in); err != nil {
 			t.Error(err)
 		}
-		b, err := etcdmsg.Marshal(&etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: in.Compare[0].GetCreateRevision()}})
+		b, err := proto.Marshal(&etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: in.Compare[0].GetCreateRevision()}})
 		if err != nil {
 			t.Error(err)
 		}

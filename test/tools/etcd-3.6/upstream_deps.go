@@ -1,7 +1,8 @@
 //go:build upstream
 
-package main
+package deps
 
+// These imports keep `go mod tidy` from dropping what etcd's tests need. It ignores the _test files of other modules.
 import (
 	_ "github.com/anishathalye/porcupine"
 	_ "github.com/stretchr/testify/assert"
