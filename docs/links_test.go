@@ -14,8 +14,7 @@ import (
 )
 
 // Every relative link in a Markdown file must point to an existing file and heading. So must references from other
-// files, such as error messages, units and alerts. These include testdata/released-links.txt, which keeps the links
-// printed by released versions working.
+// files, such as error messages, units and alerts.
 func TestLinks(t *testing.T) {
 	repo := os.DirFS("..")
 	pages := map[string]*page{} // by path from the repository's root
@@ -82,7 +81,6 @@ var (
 	inline     = regexp.MustCompile(`\]\(<?([^()\s>]+)>?(?:\s+"[^"]*")?\)`)
 	definition = regexp.MustCompile(`^\s{0,3}\[[^\]]+\]:\s+<?([^\s>]+)`)
 	heading    = regexp.MustCompile(`^ {0,3}#{1,6}\s+(.*?)(?:\s+#+)?\s*$`)
-	named      = regexp.MustCompile(`<a (?:id|name)="([^"]+)"`)
 	linked     = regexp.MustCompile(`!?\[([^\]]*)\]\([^)]*\)`)
 )
 
@@ -105,9 +103,6 @@ func parse(text string) *page {
 		}
 		if m := heading.FindStringSubmatch(line); m != nil {
 			p.heads(m[1])
-		}
-		for _, m := range named.FindAllStringSubmatch(line, -1) {
-			p.anchors[m[1]] = true
 		}
 		for _, m := range inline.FindAllStringSubmatch(line, -1) {
 			p.links = append(p.links, m[1])

@@ -27,23 +27,22 @@ func index(commands []*command.Spec) string {
 			heading = c.Category
 			fmt.Fprintf(&b, "\n| %s | | subcommands |\n|---|---|---|\n", heading)
 		}
-		names := anchored(nil, c)
+		names := namesOf(nil, c)
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", names[0], c.Usage, strings.Join(names[1:], ", "))
 	}
 	return b.String()
 }
 
-// anchored returns the names of c and of all commands below it, each with its anchor. Subcommands
-// omit the name of their row's command.
-func anchored(parents []string, c *command.Spec) []string {
+// namesOf returns the names of c and of all commands below it. Subcommands omit the name of their row's command.
+func namesOf(parents []string, c *command.Spec) []string {
 	path := append(parents, c.Name)
 	name := c.Name
 	if len(parents) > 0 {
 		name = strings.Join(path[1:], " ")
 	}
-	names := []string{fmt.Sprintf("<a id=\"netsyctl-%s\"></a>`%s`", strings.Join(path, "-"), name)}
+	names := []string{"`" + name + "`"}
 	for _, sub := range c.Subcommands {
-		names = append(names, anchored(path, sub)...)
+		names = append(names, namesOf(path, sub)...)
 	}
 	return names
 }

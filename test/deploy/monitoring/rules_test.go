@@ -141,14 +141,11 @@ func TestRunbooks(t *testing.T) {
 	}
 }
 
-// anchorsOf returns a page's explicit anchors, and those that GitHub derives from its headings.
+// anchorsOf returns the anchors that GitHub derives from a page's headings.
 func anchorsOf(page string) (names []string) {
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(page, -1) {
 		name := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
 		names = append(names, strings.ReplaceAll(name, " ", "-"))
-	}
-	for _, m := range regexp.MustCompile(`<a (?:id|name)="([^"]+)">`).FindAllStringSubmatch(page, -1) {
-		names = append(names, m[1])
 	}
 	return names
 }
