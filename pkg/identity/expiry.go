@@ -44,10 +44,7 @@ func SaysExpired(text string) bool {
 // CheckExpiry returns an error if the process's certificate or its CA has expired. Existing connections keep working in
 // that case, but new ones fail.
 func (s *Source) CheckExpiry() error {
-	s.mu.Lock()
-	expiry := s.cur.expiry
-	s.mu.Unlock()
-	if expiry.Check(time.Now()) == nil {
+	if s.own.loaded().expiry.Check(time.Now()) == nil {
 		return nil
 	}
 	return s.Expiry().Check(time.Now()) // the files may have been renewed since Watch last checked

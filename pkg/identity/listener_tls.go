@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -10,11 +9,11 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 )
@@ -55,7 +54,8 @@ func (c Ciphers) restrict(config *tls.Config) {
 }
 
 // ListenerTLS holds the certificate, CAs and revocation list for client listeners. Like a Source, it rereads its files
-// on each handshake, and keeps the last good contents of a file that becomes unusable.
+// on each handshake, and keeps the last good contents of a file that becomes unusable. It reloads the three separately,
+// so that an error in one doesn't block updates to the others.
 type ListenerTLS struct {
 	o       ListenerTLSOptions
 	pair    reloadable[tls.Certificate]
@@ -76,15 +76,17 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 	t := &ListenerTLS{o: o}
 	var err error
 	if o.CertFile == "" {
-		t.pair.value, err = selfSignedFor(o.SelfSigned)
+		var pair tls.Certificate
+		pair, err = selfSignedFor(o.SelfSigned)
+		t.pair.set(pair)
 	} else {
-		err = t.pair.open(&t.o, t.parsePair, file{"NETSY_CERT_FILE", o.CertFile}, file{"NETSY_KEY_FILE", o.KeyFile})
+		err = openListenerFiles(&t.pair, o.Logger, o.Metrics, t.parsePair, file{"NETSY_CERT_FILE", o.CertFile}, file{"NETSY_KEY_FILE", o.KeyFile})
 	}
 	if err == nil && o.CAFile != "" {
-		err = t.cas.open(&t.o, t.parseClientCAs, file{"NETSY_TRUSTED_CA_FILE", o.CAFile})
+		err = openListenerFiles(&t.cas, o.Logger, o.Metrics, t.parseClientCAs, file{"NETSY_TRUSTED_CA_FILE", o.CAFile})
 	}
 	if err == nil && o.CRLFile != "" {
-		err = t.revoked.open(&t.o, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", o.CRLFile})
+		err = openListenerFiles(&t.revoked, o.Logger, o.Metrics, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", o.CRLFile})
 	}
 	if err != nil {
 		return nil, err
@@ -106,16 +108,7 @@ func (t *ListenerTLS) RefusedReload() error {
 
 // Watch checks the files periodically until ctx is done, so that problems are reported before a client connects.
 func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			t.config()
-		}
-	}
+	reloadEvery(ctx, every, func() { t.config() })
 }
 
 // config returns the configuration for a new handshake. Session tickets are disabled, because a resumed session would
@@ -215,81 +208,32 @@ func selfSignedFor(hosts []string) (tls.Certificate, error) {
 	return pairOf([]*x509.Certificate{pair.Certificate}, key)
 }
 
-// file is a file name together with the environment variable that configures it.
-type file struct{ variable, name string }
-
-func (f file) fault(err error) error { return &FileError{f.variable, f.name, err} }
-
-// reloadable is a value parsed from files, and reparsed when they change. The certificate, CAs and revocation list are
-// reloaded separately, so that an error in one doesn't block updates to the others.
-type reloadable[T any] struct {
-	o     *ListenerTLSOptions
-	files []file // if empty, the value never changes
-	parse func([]file, [][]byte) (T, error)
-
-	mu      sync.Mutex
-	value   T
-	content [][]byte // the file contents from which the current value was parsed
-
-	fault atomic.Pointer[error] // why the files were unusable when they were last read; see refusal
+// listenerReloads is the reloadObserver of a file of the client listeners.
+type listenerReloads struct {
+	name     string
+	log      hclog.Logger
+	unusable prometheus.Gauge
 }
 
-func (f *reloadable[T]) open(o *ListenerTLSOptions, parse func([]file, [][]byte) (T, error), files ...file) error {
-	f.o, f.parse, f.files = o, parse, files
-	_, err := f.load()
-	o.Metrics.listenerBroken.WithLabelValues(files[0].name).Set(0)
-	return err
+// openListenerFiles opens r, and reports its reloads under the name of its first file.
+func openListenerFiles[T any](r *reloadable[T], log hclog.Logger, m *Metrics, parse func([]file, [][]byte) (T, error), files ...file) error {
+	name := files[0].name
+	observer := listenerReloads{name, log, m.listenerBroken.WithLabelValues(name)}
+	observer.unusable.Set(0)
+	return r.open(observer, parse, files...)
 }
 
-// current reloads the files and returns their value, or the last good value on error. It logs each error once.
-func (f *reloadable[T]) current() T {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.files) == 0 {
-		return f.value
-	}
-	name, log := f.files[0].name, f.o.Logger
-	changed, err := f.load()
-	before := f.refusal()
-	switch {
-	case err != nil && (before == nil || err.Error() != before.Error()):
-		log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err)
-	case changed:
-		log.Info("new TLS files are in use", "event", logevent.TLSReloaded, "file", name)
-	case err == nil && before != nil:
-		log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
-	}
-	f.fault.Store(&err)
-	broken := 0.0
-	if err != nil {
-		broken = 1
-	}
-	f.o.Metrics.listenerBroken.WithLabelValues(name).Set(broken)
-	return f.value
+func (l listenerReloads) adopted() {
+	l.unusable.Set(0)
+	l.log.Info("new TLS files are in use", "event", logevent.TLSReloaded, "file", l.name)
 }
 
-// refusal returns the error of the last reload, without waiting for the disk.
-func (f *reloadable[T]) refusal() error {
-	if err := f.fault.Load(); err != nil {
-		return *err
-	}
-	return nil
+func (l listenerReloads) refused(err error) {
+	l.unusable.Set(1)
+	l.log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err)
 }
 
-func (f *reloadable[T]) load() (changed bool, err error) {
-	content := make([][]byte, len(f.files))
-	for i, file := range f.files {
-		if content[i], err = readFile(file.name); err != nil {
-			return false, file.fault(err)
-		}
-	}
-	if slices.EqualFunc(content, f.content, bytes.Equal) {
-		return false, nil
-	}
-	value, err := f.parse(f.files, content)
-	if err != nil {
-		return false, err
-	}
-	f.value, f.content = value, content
-	return true, nil
+func (l listenerReloads) recovered() {
+	l.unusable.Set(0)
+	l.log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
 }

@@ -33,13 +33,12 @@ func (e *FileError) Unwrap() error { return e.Err }
 // Message is like Error, but omits the name of the setting.
 func (e *FileError) Message() string { return e.File + ": " + e.Err.Error() }
 
-func (f Files) caError(err error) error   { return &FileError{"NETSY_TLS_CA", f.CA, err} }
-func (f Files) certError(err error) error { return &FileError{"NETSY_TLS_CERT", f.Cert, err} }
-func (f Files) keyError(err error) error  { return &FileError{"NETSY_TLS_KEY", f.Key, err} }
+func (f Files) ca() file   { return file{"NETSY_TLS_CA", f.CA} }
+func (f Files) cert() file { return file{"NETSY_TLS_CERT", f.Cert} }
+func (f Files) key() file  { return file{"NETSY_TLS_KEY", f.Key} }
 
 // material holds a consistent, parsed set of the certificate, key and CA files.
 type material struct {
-	raw       rawFiles
 	pair      tls.Certificate
 	pool      *x509.CertPool
 	trustEnds time.Time // the latest expiry among the trusted CA certificates
@@ -47,27 +46,8 @@ type material struct {
 	owner     Identity
 }
 
-type rawFiles struct{ ca, cert, key []byte }
-
-func (r rawFiles) equal(o rawFiles) bool {
-	return bytes.Equal(r.ca, o.ca) && bytes.Equal(r.cert, o.cert) && bytes.Equal(r.key, o.key)
-}
-
 // maxFileSize limits the size of a TLS file. It allows for several hundred CA certificates.
 const maxFileSize = 1 << 20
-
-func (f Files) read() (r rawFiles, err error) {
-	if r.ca, err = readFile(f.CA); err != nil {
-		return r, f.caError(err)
-	}
-	if r.cert, err = readFile(f.Cert); err != nil {
-		return r, f.certError(err)
-	}
-	if r.key, err = readFile(f.Key); err != nil {
-		return r, f.keyError(err)
-	}
-	return r, nil
-}
 
 func readFile(name string) ([]byte, error) {
 	b, err := fsutil.ReadLimited(name, maxFileSize)
@@ -103,28 +83,28 @@ func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 
 // parse validates the files together. The key must match the certificate, and the certificate must currently verify
 // against the CA for every use that its role needs.
-func (f Files) parse(raw rawFiles, now time.Time) (*material, error) {
-	m := &material{raw: raw}
+func (f Files) parse(caBytes, certBytes, keyBytes []byte, now time.Time) (*material, error) {
+	m := &material{}
 	var err error
-	if m.pool, m.trustEnds, err = parsePool(raw.ca); err != nil {
-		return nil, f.caError(err)
+	if m.pool, m.trustEnds, err = parsePool(caBytes); err != nil {
+		return nil, f.ca().fault(err)
 	}
-	certs, err := parseCertificates(raw.cert)
+	certs, err := parseCertificates(certBytes)
 	if err != nil {
-		return nil, f.certError(err)
+		return nil, f.cert().fault(err)
 	}
-	key, err := parseKey(raw.key)
+	key, err := parseKey(keyBytes)
 	if err != nil {
-		return nil, f.keyError(err)
+		return nil, f.key().fault(err)
 	}
 	if m.pair, err = pairOf(certs, key); err != nil {
-		return nil, f.keyError(fmt.Errorf("%w %s", err, f.Cert))
+		return nil, f.key().fault(fmt.Errorf("%w %s", err, f.Cert))
 	}
 	if m.owner, err = FromCertificate(m.pair.Leaf); err != nil {
-		return nil, f.certError(err)
+		return nil, f.cert().fault(err)
 	}
 	if err := m.verifyOwn(now); err != nil {
-		return nil, f.certError(fmt.Errorf("others with the CA file %s would not accept it: %w", f.CA, err))
+		return nil, f.cert().fault(fmt.Errorf("others with the CA file %s would not accept it: %w", f.CA, err))
 	}
 	return m, nil
 }

@@ -39,7 +39,7 @@ func (s *Source) UseRevocationList(name string) error {
 	if name == "" || s.IsSelfSigned() {
 		return nil
 	}
-	return s.revoked.open(&ListenerTLSOptions{Logger: s.log, Metrics: s.metrics}, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", name})
+	return openListenerFiles(&s.revoked, s.log, s.metrics, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", name})
 }
 
 // parseRevoked returns the entries of one DER revocation list, or from any number of PEM lists. Like etcd, it

@@ -51,8 +51,9 @@ func SelfSigned(id Identity, validity time.Duration, dir Directory, o Options) (
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{directory: dir, log: o.Logger, metrics: o.Metrics, cur: selfSignedMaterial(id, pair.Certificate, key)}
-	s.metrics.loaded(s.cur)
+	s := &Source{directory: dir, log: o.Logger, metrics: o.Metrics}
+	s.own.set(selfSignedMaterial(id, pair.Certificate, key))
+	s.metrics.loaded(s.own.loaded())
 	return s, nil
 }
 
@@ -75,9 +76,8 @@ func (s *Source) Renew(validity time.Duration) error {
 	if !s.IsSelfSigned() {
 		return errors.New("identity: only its CA can renew a certificate")
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	tmpl, key := *s.cur.pair.Leaf, s.cur.pair.PrivateKey.(crypto.Signer)
+	old := s.own.loaded()
+	tmpl, key := *old.pair.Leaf, old.pair.PrivateKey.(crypto.Signer)
 	tmpl.SerialNumber, tmpl.NotAfter = nil, time.Now().Add(validity) // x509 makes a new serial number
 	der, err := x509.CreateCertificate(rand.Reader, &tmpl, &tmpl, key.Public(), key)
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *Source) Renew(validity time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("identity: reading back the certificate: %w", err)
 	}
-	s.cur = selfSignedMaterial(s.cur.owner, cert, key)
+	s.own.set(selfSignedMaterial(old.owner, cert, key))
 	return nil
 }
 

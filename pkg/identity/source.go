@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -20,12 +19,18 @@ type Options struct {
 	Metrics *Metrics     // nil disables metrics
 }
 
-// Source holds a process's certificate, key and CA. It rereads the files before each handshake, so a new certificate or
-// CA applies to the next connection without a restart. Files are compared by content, so symlink swaps by
-// cert-manager's CSI driver or the kubelet need no special handling.
+// Source is a process's identity on the cluster's own ports: the certificate and key that it presents, and the means to
+// check those of the others.
 //
-// If the files are unusable (partially written, mismatched, expired, or for another identity), the last good set stays
-// in use. The error is logged once, counted, and returned by Check.
+// A Source from Open has three files, and trusts their CA. It rereads them before each handshake, so a new certificate
+// or CA applies to the next connection without a restart. It adopts the three only together, and only if a peer with
+// that CA would accept the certificate. If they are unusable (partially written, mismatched, expired, or for another
+// identity), the last good set stays in use. The error is logged once, counted, and returned by Check.
+//
+// A Source from SelfSigned has no files. Its key exists only in memory, and it trusts the certificates in a Directory.
+//
+// Either way, a handshake checks the Identity in the peer's certificate instead of a host name. ClientTLS is told whom
+// to expect, and on a server an Authorizer decides what the caller's role may do.
 //
 // A Source is safe for concurrent use.
 type Source struct {
@@ -36,12 +41,8 @@ type Source struct {
 
 	directory Directory // used instead of the files by a self-signed Source; see SelfSigned
 
+	own     reloadable[*material]
 	revoked reloadable[revocations]
-
-	mu     sync.Mutex
-	cur    *material
-	failed rawFiles // the last rejected contents, so that each error is reported once
-	broken error    // why the files on disk are unusable, or nil if they match s.cur
 }
 
 // Open loads the files, and fails if they are unusable.
@@ -53,133 +54,73 @@ func Open(o Options) (*Source, error) {
 		o.Metrics = NewMetrics(nil)
 	}
 	s := &Source{files: o.Files, host: o.Host, log: o.Logger, metrics: o.Metrics}
-	raw, err := o.Files.read()
-	if err != nil {
+	if err := s.own.open(sourceReloads{s}, s.parse, s.files.ca(), s.files.cert(), s.files.key()); err != nil {
 		return nil, err
 	}
-	if s.cur, err = o.Files.parse(raw, time.Now()); err != nil {
-		return nil, err
-	}
-	s.metrics.loaded(s.cur)
+	s.metrics.loaded(s.own.loaded())
 	return s, nil
 }
 
-// Identity returns this process's identity, which never changes.
-func (s *Source) Identity() Identity {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.cur.owner
+// parse also refuses a change of identity, which the rest of the process wouldn't follow.
+func (s *Source) parse(_ []file, content [][]byte) (*material, error) {
+	next, err := s.files.parse(content[0], content[1], content[2], time.Now())
+	if inUse := s.own.loaded(); err == nil && inUse != nil && next.owner != inUse.owner {
+		return nil, fmt.Errorf("identity: certificate %s now identifies %s, but this process is %s; restart it if the change is intended",
+			s.files.Cert, next.owner, inUse.owner)
+	}
+	return next, err
 }
+
+// Identity returns this process's identity, which never changes.
+func (s *Source) Identity() Identity { return s.own.loaded().owner }
 
 // CheckHost returns an error if the current certificate isn't valid for Options.Host. Netsy's own processes ignore host
 // names, but etcd clients that connect to that host would reject the certificate.
 func (s *Source) CheckHost() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.checkHost()
-}
-
-func (s *Source) checkHost() error {
 	if s.host == "" {
 		return nil
 	}
-	if err := s.cur.pair.Leaf.VerifyHostname(s.host); err != nil {
-		return s.files.certError(fmt.Errorf("etcd clients that connect to %s, which this process advertises, will refuse it: %w", s.host, err))
+	if err := s.own.loaded().pair.Leaf.VerifyHostname(s.host); err != nil {
+		return s.files.cert().fault(fmt.Errorf("etcd clients that connect to %s, which this process advertises, will refuse it: %w", s.host, err))
 	}
 	return nil
 }
 
 // Check rereads the files and returns an error if they are unusable, in which case the last good set stays in use.
-func (s *Source) Check() error {
-	_, err := s.refresh()
-	return err
-}
+func (s *Source) Check() error { return s.own.reload() }
 
 // RefusedReload returns why the files were unusable when they were last read, or nil. It doesn't read them again.
-func (s *Source) RefusedReload() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return cmp.Or(s.broken, s.revoked.refusal())
-}
+func (s *Source) RefusedReload() error { return cmp.Or(s.own.refusal(), s.revoked.refusal()) }
 
-// Watch calls Check periodically until ctx is done, so that errors are reported and the expiry metric stays current
+// Watch checks the files periodically until ctx is done, so that errors are reported and the expiry metric stays current
 // even when there are no new connections.
 func (s *Source) Watch(ctx context.Context, every time.Duration) {
-	t := time.NewTicker(every)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			_ = s.Check() // s.refresh has already logged the error
-		}
-	}
+	reloadEvery(ctx, every, func() { s.current() })
 }
 
 // current returns the material to use for a new handshake.
-func (s *Source) current() *material {
-	m, _ := s.refresh()
-	return m
-}
+func (s *Source) current() *material { return s.own.current() }
 
-// refresh loads the files if they have changed and are valid. Reading three small files costs far less than a
-// handshake.
-func (s *Source) refresh() (*material, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.IsSelfSigned() {
-		return s.cur, nil
-	}
-	raw, err := s.files.read()
-	if err != nil {
-		s.reject(rawFiles{}, err)
-		return s.cur, s.broken
-	}
-	if raw.equal(s.cur.raw) {
-		s.recovered()
-		return s.cur, nil
-	}
-	next, err := s.files.parse(raw, time.Now())
-	if err == nil && next.owner != s.cur.owner {
-		err = fmt.Errorf("identity: certificate %s now identifies %s, but this process is %s; restart it if the change is intended",
-			s.files.Cert, next.owner, s.cur.owner)
-	}
-	if err != nil {
-		s.reject(raw, err)
-		return s.cur, s.broken
-	}
-	s.adopt(next)
-	return s.cur, nil
-}
+// sourceReloads is the reloadObserver of a Source's three files.
+type sourceReloads struct{ *Source }
 
-func (s *Source) adopt(next *material) {
-	s.cur, s.broken, s.failed = next, nil, rawFiles{}
+func (s sourceReloads) adopted() {
+	next := s.own.loaded()
 	s.metrics.loaded(next)
 	s.log.Info("new TLS files are in use", "event", logevent.TLSReloaded, "identity", next.owner.String(), "not_after", next.pair.Leaf.NotAfter,
 		"serial", next.pair.Leaf.SerialNumber.String())
-	if err := s.checkHost(); err != nil {
+	if err := s.CheckHost(); err != nil {
 		s.log.Warn("the new certificate lacks the address that this process advertises", "event", logevent.TLSHostMissing, "error", err)
 	}
 }
 
-// reject remembers why the files can't be used. The same fault is reported once,
-// however many handshakes find it.
-func (s *Source) reject(raw rawFiles, err error) {
-	if s.broken != nil && s.broken.Error() == err.Error() && raw.equal(s.failed) {
-		return
-	}
-	s.broken, s.failed = err, raw
+func (s sourceReloads) refused(err error) {
 	s.metrics.rejected()
-	s.log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err, "using_until", s.cur.pair.Leaf.NotAfter)
+	s.log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err,
+		"using_until", s.own.loaded().pair.Leaf.NotAfter)
 }
 
-// recovered clears the error once the files match the material in use again.
-func (s *Source) recovered() {
-	if s.broken == nil {
-		return
-	}
-	s.broken, s.failed = nil, rawFiles{}
+func (s sourceReloads) recovered() {
 	s.metrics.recovered()
 	s.log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
 }
