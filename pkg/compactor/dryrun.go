@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -109,20 +110,17 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classifi
 
 // now returns a lower bound for the store's time: the newest modification time among the snapshots and the frequently
 // written objects.
-func (c *Compactor) now(ctx context.Context, list []classified) (now time.Time, err error) {
+func (c *Compactor) now(ctx context.Context, list []classified) (time.Time, error) {
+	var clock storeclock.Clock
 	for _, s := range list {
-		if s.Modified.After(now) {
-			now = s.Modified
-		}
+		clock.Saw(s.Modified)
 	}
-	for _, key := range []string{"leader/elector.json", LockKey, registry.ClusterKey} {
+	for _, key := range []string{bucket.ElectorLockKey, LockKey, registry.ClusterKey} {
 		t, err := c.bucket.modified(ctx, key)
 		if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
 			return time.Time{}, err
 		}
-		if t.After(now) {
-			now = t
-		}
+		clock.Saw(t)
 	}
-	return now, nil
+	return clock.Reached(), nil
 }

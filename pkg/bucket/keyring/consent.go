@@ -79,7 +79,7 @@ func Cancel(ctx context.Context, st objectstore.Store) error {
 	if err != nil {
 		return err
 	}
-	p.now = later(p.now, storeTime(ctx, st))
+	p.clock.Probe(ctx, st) // otherwise no holder expires while all processes are down
 	holders, err := readHolders(ctx, st, p)
 	if err != nil {
 		return err

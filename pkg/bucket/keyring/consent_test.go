@@ -89,7 +89,7 @@ func TestHoldersOfKilledMachinesAreSwept(t *testing.T) {
 			}
 		}
 		f.node("last", fileKey(1))
-		if time.Sleep(holderExpiry); count() != 2 {
+		if time.Sleep(holderTable.Expiry()); count() != 2 {
 			f.Errorf("%d holders of 2 nodes", count())
 		}
 	})

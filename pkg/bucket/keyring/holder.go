@@ -13,18 +13,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-const (
-	// A running process rewrites its Holder at the interval holderRenewal. A process that was killed counts as gone
-	// after holderExpiry.
-	holderRenewal = 5 * time.Minute
-	holderExpiry  = 15 * time.Minute
+// holderTable has a Holder for each running process.
+var holderTable = presence.Table{Prefix: bucket.KeyHolderPrefix, Renewal: 5 * time.Minute}
 
-	maxHolder = 16 << 10
-)
+const maxHolder = 16 << 10
 
 // Holder is a running process's report of the keys that it uses, stored in keyholders/{role}/{name}. It is not
 // authenticated: a forgery can make a step happen earlier or later, but reveals no secret.
@@ -51,7 +48,7 @@ func (h Holder) key() string {
 
 // processes describes a cluster's processes, as recorded in the bucket.
 type processes struct {
-	now       time.Time         // lower bound for the store's current time
+	clock     storeclock.Clock  // has seen the locks
 	cluster   *registry.Cluster // nil if missing; read before the other fields
 	nodes     []registry.Node
 	gone      []registry.Node // nodes that are deregistered
@@ -91,23 +88,21 @@ func readProcesses(ctx context.Context, st objectstore.Store) (p processes, err 
 		} else if err != nil {
 			return p, err
 		}
-		l.exists, p.now = true, later(p.now, l.Modified)
+		l.exists = true
+		p.clock.Saw(l.Modified)
 	}
 	return p, nil
 }
 
 // readHolders returns the holders whose processes may be running.
 func readHolders(ctx context.Context, st objectstore.Store, p processes) (holders []Holder, err error) {
-	var listed []objectstore.Info
-	err = objectstore.ListAll(ctx, st, bucket.KeyHolderPrefix, "", func(o objectstore.Info) error {
-		listed, p.now = append(listed, o), later(p.now, o.Modified)
-		return nil
-	})
+	listed, err := holderTable.List(ctx, st, &p.clock)
 	if err != nil {
 		return nil, fmt.Errorf("listing %s: %w", bucket.KeyHolderPrefix, err)
 	}
+	now := p.clock.Reached()
 	for _, o := range listed {
-		if p.now.Sub(o.Modified) > holderExpiry {
+		if holderTable.Expired(o, now) {
 			continue
 		}
 		b, _, err := objectstore.ReadAll(ctx, st, o.Key, maxHolder)
@@ -123,18 +118,11 @@ func readHolders(ctx context.Context, st objectstore.Store, p processes) (holder
 		registered := slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.NodeID == h.Name && n.HasKey })
 		// A node that was killed is deregistered long before its holder expires, so ignore the holders of unregistered
 		// nodes. Keep recent holders, because a starting node isn't registered yet.
-		if h.Role != presence.Node || registered || p.now.Sub(o.Modified) < time.Minute {
+		if h.Role != presence.Node || registered || now.Sub(o.Modified) < time.Minute {
 			holders = append(holders, h)
 		}
 	}
 	return holders, nil
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // Holders returns the reports of the processes that may be running.

@@ -3,17 +3,14 @@ package keyring
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -184,7 +181,7 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 		if err != nil {
 			return err
 		}
-		p.now = later(p.now, storeTime(ctx, r.store))
+		p.clock.Probe(ctx, r.store) // otherwise no holder expires while all processes are down
 		if holders, err = readHolders(ctx, r.store, p); err != nil {
 			return err
 		}
@@ -194,16 +191,4 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 		return nil, err
 	}
 	return holders, mayChange(r.Document(), holders)
-}
-
-// storeTime reads the store's clock by writing a probe object, because no object has a recent time while all processes
-// are down. It returns zero on failure. The only effect of that is that dead processes are considered alive for longer.
-func storeTime(ctx context.Context, st objectstore.Store) time.Time {
-	key := "probe/" + strings.ToLower(rand.Text())
-	if _, err := st.Put(ctx, key, []byte("time"), objectstore.IfAbsent()); err != nil {
-		return time.Time{}
-	}
-	info, _ := st.Stat(ctx, key)
-	_ = st.Delete(ctx, key, objectstore.Always()) // a leftover probe is harmless
-	return info.Modified
 }

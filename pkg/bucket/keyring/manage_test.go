@@ -86,7 +86,7 @@ func TestProcessThatWasKilledOrPaused(t *testing.T) {
 		f.write(a.Ring)
 		f.fails(f.retire(admin, first), ErrNeeded, "compactor Host.example")
 		f.fails(admin.RetireMaster(f.ctx, fileKey(2).ID()), ErrNeeded, "compactor Host.example")
-		time.Sleep(holderExpiry)
+		time.Sleep(holderTable.Expiry())
 		f.ok(f.retire(admin, first))
 
 		f.write(paused.Ring) // the paused process resumes
@@ -219,7 +219,7 @@ func killedAt(f *fixture, victim, how string, step int64) (died bool) {
 	if _, err := late.Land(f.ctx); err != nil && !errors.Is(err, objectstore.ErrPreconditionFailed) {
 		f.Error(err)
 	}
-	time.Sleep(2 * holderRenewal)
+	time.Sleep(2 * holderTable.Renewal)
 	checkReadable()
 	f.ok(f.retire(f.open(fileKey(1)), first))
 	f.ok(f.readLog(f.open(fileKey(3))))

@@ -22,7 +22,7 @@ import (
 const (
 	// missPause is the minimum interval between reads of the keyring for the same unknown data key.
 	missPause = 5 * time.Second
-	// maxAge is the maximum age of a server's view when it writes a file. It is well below holderExpiry, so a process
+	// maxAge is the maximum age of a server's view when it writes a file. It is well below a Holder's expiry, so a process
 	// that was paused and presumed dead can't use a key that was retired in the meantime.
 	maxAge = 5 * time.Minute
 )

@@ -89,7 +89,7 @@ func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 		}
 	}
 	for _, n := range p.gone {
-		if !n.HasKey && !confirmed && p.now.Sub(n.Modified) < nodeAbsence {
+		if !n.HasKey && !confirmed && p.clock.Reached().Sub(n.Modified) < nodeAbsence {
 			blockers = append(blockers, fmt.Sprintf("node %s has no key, and left less than %d minutes ago", n.NodeID, nodeAbsence/time.Minute))
 		}
 	}
@@ -105,7 +105,7 @@ func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 	} else if !p.elector.HasKey {
 		blockers = append(blockers, "the leading elector has no key")
 	}
-	if c := p.compactor; c.exists && !c.HasKey && p.now.Sub(c.Modified) < compactorSilence {
+	if c := p.compactor; c.exists && !c.HasKey && p.clock.Reached().Sub(c.Modified) < compactorSilence {
 		blockers = append(blockers, "the compactor has no key")
 	}
 	return blockers
@@ -122,7 +122,7 @@ func mayCancel(files traces, holders []Holder) error {
 			Key, ErrNeeded, files.damaged, advice.Netsyctl("bucket", "verify"))
 	case len(holders) > 0:
 		return fmt.Errorf("%s %w by %s: stop each, or restart it without the key. A process that was killed counts for up to %d minutes, "+
-			"or until you delete its object in %s", Key, ErrNeeded, names(holders), holderExpiry/time.Minute, bucket.KeyHolderPrefix)
+			"or until you delete its object in %s", Key, ErrNeeded, names(holders), holderTable.Expiry()/time.Minute, bucket.KeyHolderPrefix)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) 
 		return fmt.Errorf("%s %w: it is the last master key; add another one first", m, ErrNeeded)
 	case len(users) > 0:
 		return fmt.Errorf("%s %w by %s: restart each with another master key (a process that was killed counts for up to %d minutes)",
-			m, ErrNeeded, names(users), holderExpiry/time.Minute)
+			m, ErrNeeded, names(users), holderTable.Expiry()/time.Minute)
 	case caller == m.ID:
 		return fmt.Errorf("%s %w by this command: run it with a master key that stays, which proves that you hold one", m, ErrNeeded)
 	}

@@ -73,7 +73,8 @@ func TestBeginning(t *testing.T) {
 
 func TestSwitchOnBlockers(t *testing.T) {
 	allCases(13, func(is []bool) {
-		p := processes{now: time.Unix(1e6, 0), nodes: []registry.Node{{NodeID: "a", HasKey: is[0]}, {NodeID: "b", HasKey: is[1]}}}
+		p := processes{nodes: []registry.Node{{NodeID: "a", HasKey: is[0]}, {NodeID: "b", HasKey: is[1]}}}
+		p.clock.Saw(time.Unix(1e6, 0))
 		if is[2] {
 			p.cluster = &registry.Cluster{Primary: registry.NodeRef{NodeID: map[bool]string{true: "a", false: "gone"}[is[3]]}}
 		}
@@ -84,11 +85,11 @@ func TestSwitchOnBlockers(t *testing.T) {
 			p.elector.LeaderID = "e"
 		}
 		if p.compactor.exists, p.compactor.HasKey = is[7], is[8]; is[9] {
-			p.compactor.Modified = p.now
+			p.compactor.Modified = p.clock.Reached()
 		}
 		want := is[0] && is[1] && is[2] && is[3] && is[4] && is[5] && is[6] && (!is[7] || is[8] || !is[9])
 		if p.gone = []registry.Node{{NodeID: "c", HasKey: is[10]}}; is[11] {
-			p.gone[0].Modified = p.now
+			p.gone[0].Modified = p.clock.Reached()
 		}
 		want = want && (is[10] || !is[11] || is[12])
 		if got := switchOnBlockers(p, is[12]); (len(got) == 0) != want {

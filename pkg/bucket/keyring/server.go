@@ -108,7 +108,7 @@ func (r *Ring) report(ctx context.Context, fault error) error {
 	if fault != nil {
 		h.Fault = fault.Error()
 	}
-	if h == s.reported && time.Since(s.reportedAt) < holderRenewal {
+	if h == s.reported && !holderTable.Due(s.reportedAt) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -125,16 +125,12 @@ func (r *Ring) report(ctx context.Context, fault error) error {
 	return nil
 }
 
-const (
-	// leaveTimeout keeps an unresponsive bucket from delaying shutdown.
-	leaveTimeout = 2 * time.Second
-	// advanceTimeout bounds one step, which reads a few small objects and may call the KMS.
-	advanceTimeout = time.Minute
-)
+// advanceTimeout bounds one step, which reads a few small objects and may call the KMS.
+const advanceTimeout = time.Minute
 
 // Leave deletes the process's Holder. Call it after Run has returned; ctx may already be cancelled.
 func (r *Ring) Leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	ctx, cancel := presence.Leaving(ctx)
 	defer cancel()
 	if err := r.store.Delete(ctx, r.server.reported.key(), objectstore.Always()); err != nil {
 		r.log.Debug("this process's entry stays until it expires", "error", err)

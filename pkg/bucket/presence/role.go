@@ -1,4 +1,3 @@
-// Package presence tells from the bucket which of a cluster's processes are running.
 package presence
 
 // Role is the kind of a server process. The values are stored, in keys and in reports.

@@ -7,17 +7,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/base/text"
-	"github.com/netsy-io/netsy/pkg/base/transport"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,11 +25,12 @@ const (
 	// Prefix holds the reports. Every role may write there.
 	Prefix = "probe/standby/"
 
-	heartbeat   = 5 * time.Second
-	silentAfter = 3 * heartbeat
-	maxReport   = 64 << 10
-	readers     = 16
+	maxReport = 64 << 10
+	readers   = 16
 )
+
+// table has a report for each process that stands by. Nobody sweeps it: an expired report is shown as Silent.
+var table = presence.Table{Prefix: Prefix, Renewal: 5 * time.Second}
 
 // State is how far a process has come.
 type State string
@@ -80,19 +80,13 @@ func (r Report) String() string {
 
 // Read returns the bucket's reports, by name. It leaves out damaged ones.
 func Read(ctx context.Context, store objectstore.Store) (Roster, error) {
-	var now atomic.Pointer[time.Time] // by the store's clock, if it has one
-	now.Store(new(time.Now()))
-	var listed []objectstore.Info
-	dated := transport.OnDate(ctx, func(said time.Time) { now.Store(&said) })
-	err := objectstore.ListAll(dated, store, Prefix, "", func(o objectstore.Info) error {
-		if o.Size <= maxReport {
-			listed = append(listed, o)
-		}
-		return nil
-	})
+	var clock storeclock.Clock
+	listed, err := table.List(clock.Listen(ctx), store, &clock)
 	if err != nil {
 		return nil, err
 	}
+	now := clock.Estimate() // by a lower bound, the last process to die would stay ready for ever
+	listed = slices.DeleteFunc(listed, func(o objectstore.Info) bool { return o.Size > maxReport })
 	reports := make(Roster, len(listed))
 	var reads errgroup.Group
 	reads.SetLimit(readers)
@@ -102,7 +96,7 @@ func Read(ctx context.Context, store objectstore.Store) (Roster, error) {
 			if bucket.Gone(err) {
 				return nil
 			}
-			reports[i] = parse(body, now.Load().Sub(o.Modified))
+			reports[i] = parse(body, table.Expired(o, now))
 			return err
 		})
 	}
@@ -112,11 +106,11 @@ func Read(ctx context.Context, store objectstore.Store) (Roster, error) {
 	return slices.DeleteFunc(reports, func(r Report) bool { return r.Name == "" }), nil
 }
 
-func parse(body []byte, age time.Duration) (r Report) {
+func parse(body []byte, expired bool) (r Report) {
 	if json.Unmarshal(body, &r) != nil {
 		return Report{}
 	}
-	if age > silentAfter {
+	if expired {
 		r.State = Silent
 	}
 	return r

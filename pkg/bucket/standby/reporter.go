@@ -34,7 +34,7 @@ func StartReporter(ctx context.Context, store objectstore.Store, first Report, l
 	r.writer.Go(func() {
 		for ctx.Err() == nil {
 			r.write()
-			due := time.After(heartbeat)
+			due := time.After(table.Renewal)
 			_ = wait.For(ctx, time.Second) // some stores take one write a second to a name
 			select {
 			case <-ctx.Done():
@@ -53,7 +53,7 @@ func (r *Reporter) Report() Report {
 	return r.report
 }
 
-// Update changes the report. A new state or attempt is written without waiting for the heartbeat.
+// Update changes the report. A new state or attempt is written without waiting for the next renewal.
 func (r *Reporter) Update(change func(*Report)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +77,7 @@ func (r *Report) Set(state State, err error) {
 
 // write is not cancelled, because it could then arrive after the deletion.
 func (r *Reporter) write() {
-	ctx, cancel := context.WithTimeout(context.Background(), heartbeat)
+	ctx, cancel := context.WithTimeout(context.Background(), table.Renewal)
 	defer cancel()
 	report := r.Report()
 	body, err := json.Marshal(report)
@@ -99,7 +99,7 @@ func (r *Reporter) Close(failure error) {
 			r.write()
 			return
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), heartbeat)
+		ctx, cancel := context.WithTimeout(context.Background(), table.Renewal)
 		defer cancel()
 		_ = r.store.Delete(ctx, r.Report().key(), objectstore.Always()) // a leftover soon counts as silent
 	})

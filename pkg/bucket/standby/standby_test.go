@@ -56,7 +56,7 @@ func TestOnlyRunningProcessesStayReady(t *testing.T) {
 func FuzzReport(f *testing.F) {
 	f.Add([]byte(`{"name": "a\n", "state": "failing", "error": "\u001b[2J", "fence": "1"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if line := parse(body, 0).String(); strings.ContainsAny(line, "\n\x1b") {
+		if line := parse(body, false).String(); strings.ContainsAny(line, "\n\x1b") {
 			t.Errorf("%q is not printable", line)
 		}
 	})

@@ -7,14 +7,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -32,10 +31,11 @@ const (
 	// serverValidity exceeds the lifetime of any process. That is safe because a server's private key exists only in
 	// its memory.
 	serverValidity = 100 * 365 * 24 * time.Hour
-
-	// leaveTimeout keeps an unresponsive bucket from delaying shutdown.
-	leaveTimeout = 2 * time.Second
 )
+
+// adminTable has the certificates of running netsyctl commands. Each is renewed after a third of its validity, so it
+// expires there when it does for a handshake.
+var adminTable = presence.Table{Prefix: Key(identity.Identity{Role: identity.RoleAdmin}), Renewal: AdminValidity / 3}
 
 // Errors returned by Run.
 var (
@@ -96,7 +96,7 @@ func (m *Member) Preload(ctx context.Context) error { return m.dir.refresh(ctx) 
 // Leave deletes the certificate from the bucket, unless it has been replaced. A failure is harmless, because the
 // private key disappears with the process.
 func (m *Member) Leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	ctx, cancel := presence.Leaving(ctx)
 	defer cancel()
 	own := m.dir.entry(m.key)
 	if !own.hasKeyOf(m.Source.Certificate()) {
@@ -122,29 +122,13 @@ func (m *Member) deleteVersion(ctx context.Context, o objectstore.Info) error {
 // Tidy deletes the certificates left by killed admin processes. Call it after Publish, because it takes the store's
 // current time from this process's own object.
 func (m *Member) Tidy(ctx context.Context) error {
-	stale, err := m.listStale(ctx, identity.RoleAdmin, AdminValidity)
+	stale, err := adminTable.ListExpired(ctx, m.dir.store)
 	for _, o := range stale {
 		if err := m.dir.store.Delete(ctx, o.Key, objectstore.Always()); err != nil {
 			return err
 		}
 	}
 	return err
-}
-
-// listStale returns the objects of a role that are older than the role's newest object by more than the given duration.
-func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Duration) ([]objectstore.Info, error) {
-	prefix := Key(identity.Identity{Role: role})
-	page, err := m.dir.store.List(ctx, prefix, "", 0) // further pages are left for the next call
-	if err != nil {
-		return nil, err
-	}
-	var clock storeClock
-	for _, o := range page.Objects {
-		clock.saw(o.Modified)
-	}
-	return slices.DeleteFunc(page.Objects, func(o objectstore.Info) bool {
-		return clock.now().Sub(o.Modified) <= age || strings.Contains(strings.TrimPrefix(o.Key, prefix), "/")
-	}), nil
 }
 
 // Run polls the bucket's certificates until ctx is cancelled, and then returns nil. Call it after Publish. It returns
@@ -175,7 +159,7 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 	switch {
 	case found.hasKeyOf(own) && found.mac != m.dir.macOf(found.cert): // the data key was rotated
 		return m.Publish(ctx)
-	case found.hasKeyOf(own) && m.isElector() && time.Since(m.published) >= electorRenewal:
+	case found.hasKeyOf(own) && m.isElector() && electorTable.Due(m.published):
 		return m.Publish(ctx)
 	case found.hasKeyOf(own) && time.Until(found.cert.NotAfter) > AdminValidity*2/3:
 		return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -101,7 +102,7 @@ func (m *Member) OwnsName(ctx context.Context) bool {
 	if id.Role != identity.RolePeer {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	ctx, cancel := presence.Leaving(ctx)
 	defer cancel()
 	found, err := m.readNode(ctx, id.Name)
 	return err == nil && registrationStateOf(m.own, found, time.Now()) != displaced

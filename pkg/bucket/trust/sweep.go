@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -48,7 +49,7 @@ func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool
 		name, ofNode := strings.CutPrefix(key, peerPrefix)
 		return ofNode && key != m.key && !isMember(name)
 	}
-	var clock storeClock
+	var clock storeclock.Clock
 	var listed []string // a node that died before this one started is known only from the listing
 	for due := true; ; {
 		known := slices.AppendSeq(slices.Clone(listed), maps.Keys(m.dir.all()))
@@ -67,13 +68,13 @@ func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool
 }
 
 // sweep deletes the abandoned certificates among the suspects, and returns the keys that it has listed.
-func (m *Member) sweep(ctx context.Context, suspect func(key string) bool, clock *storeClock) (listed []string, err error) {
+func (m *Member) sweep(ctx context.Context, suspect func(key string) bool, clock *storeclock.Clock) (listed []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
 	defer cancel()
 	var suspects []objectstore.Info
 	err = objectstore.ListAll(ctx, m.dir.store, peerPrefix, "", func(o objectstore.Info) error {
 		listed = append(listed, o.Key)
-		clock.saw(o.Modified)
+		clock.Saw(o.Modified)
 		if suspect(o.Key) {
 			suspects = append(suspects, o)
 		}
@@ -85,7 +86,7 @@ func (m *Member) sweep(ctx context.Context, suspect func(key string) bool, clock
 	var g errgroup.Group
 	g.SetLimit(parallelReads / 4) // leave the remaining capacity for handshakes
 	for _, o := range suspects {
-		g.Go(func() error { return m.deleteIfAbandoned(ctx, o, clock.now()) })
+		g.Go(func() error { return m.deleteIfAbandoned(ctx, o, clock.ReachedByNow()) })
 	}
 	return listed, g.Wait()
 }
@@ -101,14 +102,3 @@ func (m *Member) deleteIfAbandoned(ctx context.Context, o objectstore.Info, now 
 	m.dir.log.Info("deleted the certificate of a node that is gone", "event", logevent.TrustSwept, "key", o.Key)
 	return nil
 }
-
-// storeClock tracks a lower bound for the store's time, independently of this machine's wall clock.
-type storeClock struct{ newest, seenAt time.Time }
-
-func (c *storeClock) saw(modified time.Time) {
-	if c.seenAt.IsZero() || modified.After(c.now()) {
-		c.newest, c.seenAt = modified, time.Now()
-	}
-}
-
-func (c *storeClock) now() time.Time { return c.newest.Add(time.Since(c.seenAt)) }

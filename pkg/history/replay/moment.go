@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/flags"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -156,13 +158,15 @@ func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revi
 	return rev, nil
 }
 
-// BucketTime returns the local time, or the store's time if that is known to be later. A store's clock can't be
-// queried, so it uses the modification time of the elector lock, which a running cluster renews every few seconds.
+// BucketTime returns the local time, or the store's time if that is known to be later. It is no lower bound, so nothing
+// may be deleted by it.
+//
+// It makes one request, for the date of the response. It asks about the electors' lock, because in a store that gives
+// no date, that is the object most likely to be recent.
 func BucketTime(ctx context.Context, st objectstore.Store) time.Time {
-	lock, err := st.Stat(ctx, bucket.ElectorLockKey)
-	now := time.Now()
-	if err == nil && lock.Modified.After(now) {
-		return lock.Modified
+	var clock storeclock.Clock
+	if lock, err := st.Stat(clock.Listen(ctx), bucket.ElectorLockKey); err == nil {
+		clock.Saw(lock.Modified)
 	}
-	return now
+	return slices.MaxFunc([]time.Time{time.Now(), clock.Estimate(), clock.Reached()}, time.Time.Compare)
 }

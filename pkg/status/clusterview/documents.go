@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/base/transport"
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/bucket/storeclock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -49,14 +48,12 @@ func (c *Collector) readLeadership(ctx context.Context, r *Reading) error {
 // readElectorLock also returns the lock's age. It uses the store's clock if the answer has a date,
 // because the observer's may be wrong.
 func (c *Collector) readElectorLock(ctx context.Context) (leaderlock.Status, time.Duration, error) {
-	var now atomic.Pointer[time.Time] // a hedged request may answer late
-	now.Store(new(time.Now()))
-	ctx = transport.OnDate(ctx, func(date time.Time) { now.Store(&date) })
-	lock, err := leaderlock.ReadStatus(ctx, c.o.Store, bucket.ElectorLockKey, c.o.ClusterID)
+	var clock storeclock.Clock
+	lock, err := leaderlock.ReadStatus(clock.Listen(ctx), c.o.Store, bucket.ElectorLockKey, c.o.ClusterID)
 	if lock.Modified.IsZero() {
 		return lock, 0, err
 	}
-	return lock, now.Load().Sub(lock.Modified), err
+	return lock, clock.Estimate().Sub(lock.Modified), err
 }
 
 func redactLeadership(v *View) {
