@@ -1,12 +1,10 @@
 package registry
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -100,7 +98,17 @@ type EpochStart struct {
 	Revision record.Revision `json:"revision"`
 }
 
-// Cluster is one version of cluster.json.
+// Cluster is one version of cluster.json, the document that decides who may write the history, and by which rule.
+//
+// In a running cluster it is mostly changed by two processes, each by compare-and-swap:
+//
+//   - The leading elector raises ElectorTerm when it begins to lead, which makes its predecessor's writes fail. In an
+//     election it raises Epoch, and names the Primary.
+//   - The Primary changes Durability, and records how far its history may reach (see Registry.UpdateAsPrimary). Its
+//     writes fail once the document names another epoch or Primary.
+//
+// A Cluster remembers the version that it was read from, which is the condition of the next write, and the fields of
+// other releases, which that write carries over. So change a copy of one that was read, instead of building a new one.
 type Cluster struct {
 	ClusterID   string
 	HistoryID   string // random, set at creation; empty if only earlier releases have written the document
@@ -140,7 +148,7 @@ type Cluster struct {
 	Logged record.Pos
 
 	version objectstore.Version
-	raw     object
+	stored  storedCluster // as last read or written
 }
 
 // LeaseFree reports whether the Primary uses no read lease for as long as this version is current.
@@ -151,57 +159,6 @@ func (c *Cluster) LeaseFree() bool {
 
 // Version returns the object store's token for this version of the document.
 func (c *Cluster) Version() objectstore.Version { return c.version }
-
-func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, error) {
-	c := Cluster{version: v}
-	var err error
-	if c.raw, err = parseClusterObject(b, v); err != nil {
-		return Cluster{}, err
-	}
-	f := &fields{key: ClusterKey, obj: c.raw}
-	f.get("cluster_id", &c.ClusterID)
-	if c.ClusterID, c.Encrypted = encryption.UnmarkID(c.ClusterID); f.err == nil && c.ClusterID != clusterID {
-		return Cluster{}, &ClusterMismatchError{Key: ClusterKey, Want: clusterID, Found: c.ClusterID}
-	}
-	f.optional("history_id", &c.HistoryID)
-	f.optional("trust", &c.Trust)
-	f.get("seq", &c.Seq)
-	f.get("write_id", &c.WriteID)
-	f.get("office", &c.ElectorTerm)
-	f.get("epoch", &c.Epoch)
-	f.optional("lease_timeout_nanos", &c.LeaseTimeout)
-	f.get("compaction_revision", &c.CompactionRevision)
-	f.get("origin", &c.Origin)
-	f.optional("loss", &c.Loss)
-	f.optional("reserved_revision", &c.Reserved)
-	f.optional("deferred_seal_epoch", &c.DeferredSeal)
-	f.optional("deferred_epoch_starts", &c.DeferredStarts)
-	f.optional("lease_free_epoch", &c.LeaseFreeEpoch)
-	f.optional("logged_epoch", &c.Logged.Epoch)
-	f.optional("logged_revision", &c.Logged.Revision)
-	f.optional("move", &c.Move)
-	p := f.child("primary")
-	p.get("node_id", &c.Primary.NodeID)
-	p.get("incarnation", &c.Primary.Incarnation)
-	d := &fields{key: ClusterKey, err: p.err}
-	if d.err == nil {
-		d = f.child("durability")
-	}
-	d.get("mode", &c.Durability.Mode)
-	d.get("quorum", &c.Durability.Quorum)
-	d.get("voters", &c.Durability.Voters)
-	d.optional("local", &c.Durability.Local)
-	if d.err != nil {
-		return Cluster{}, d.err
-	}
-	if err := c.validate(); err != nil {
-		return Cluster{}, err
-	}
-	if c.Durability.Mode == ModeRetired {
-		return Cluster{}, &RetiredError{c}
-	}
-	return c, nil
-}
 
 // validate rejects values that no version of Netsy writes.
 func (c *Cluster) validate() error {
@@ -255,110 +212,4 @@ func ascending(starts []EpochStart) bool {
 		last = s
 	}
 	return true
-}
-
-// encode advances c to its next version, and returns the JSON. The caller updates the version token after the write.
-func (c *Cluster) encode() []byte {
-	c.Seq++
-	c.WriteID = newWriteID()
-	o := c.raw.clone()
-	o.set("cluster_id", encryption.MarkID(c.ClusterID, c.Encrypted))
-	if c.HistoryID != "" {
-		o.set("history_id", c.HistoryID)
-	}
-	if c.Trust == TrustCA {
-		delete(o, "trust")
-	} else {
-		o.set("trust", c.Trust)
-	}
-	o.set("seq", c.Seq)
-	o.set("write_id", c.WriteID)
-	o.set("office", c.ElectorTerm)
-	o.set("epoch", c.Epoch)
-	o.set("lease_timeout_nanos", int64(c.LeaseTimeout))
-	o.set("compaction_revision", c.CompactionRevision)
-	o.set("origin", c.Origin)
-	if c.Reserved > 0 {
-		o.set("reserved_revision", c.Reserved)
-	}
-	if c.DeferredSeal > 0 {
-		o.set("deferred_seal_epoch", c.DeferredSeal)
-	}
-	if len(c.DeferredStarts) > 0 {
-		o.set("deferred_epoch_starts", c.DeferredStarts)
-	}
-	if c.LeaseFreeEpoch > 0 {
-		o.set("lease_free_epoch", c.LeaseFreeEpoch)
-	}
-	if c.Logged.Revision > 0 {
-		o.set("logged_epoch", c.Logged.Epoch)
-		o.set("logged_revision", c.Logged.Revision)
-	}
-	if c.Loss.Until > 0 {
-		o.set("loss", c.Loss)
-	}
-	delete(o, "move")
-	if !c.Move.IsZero() {
-		o.set("move", c.Move)
-	}
-	setPrimary(o, c.Primary)
-	setDurability(o, c.Durability)
-	c.raw = o
-	return o.bytes()
-}
-
-// setPrimary preserves unknown fields while the Primary stays the same. They describe that node, so they are dropped
-// when it changes.
-func setPrimary(o object, p NodeRef) {
-	var have NodeRef
-	if json.Unmarshal(o["primary"], &have) == nil && have == p {
-		return
-	}
-	o.set("primary", p)
-}
-
-// setDurability stores d, and preserves the unknown fields of the rule and of its voters.
-func setDurability(o object, d Durability) {
-	var have Durability
-	if json.Unmarshal(o["durability"], &have) == nil && have.Equal(d) {
-		return
-	}
-	inner, err := parseObject(o["durability"])
-	if err != nil {
-		inner = object{} // the document is new
-	}
-	inner.set("mode", d.Mode)
-	inner.set("quorum", d.Quorum)
-	if d.Local == nil {
-		delete(inner, "local")
-	} else {
-		inner.set("local", d.Local)
-	}
-	if !slices.Equal(have.Voters, d.Voters) || inner["voters"] == nil {
-		inner.set("voters", encodeVoters(inner["voters"], d.Voters))
-	}
-	o.set("durability", inner)
-}
-
-// encodeVoters returns the JSON of each voter. It reuses the existing JSON of the voters that remain.
-func encodeVoters(had json.RawMessage, voters []NodeRef) []json.RawMessage {
-	var raws []json.RawMessage
-	_ = json.Unmarshal(had, &raws) // on error there is nothing to preserve
-	known := make(map[NodeRef]json.RawMessage, len(raws))
-	for _, raw := range raws {
-		var ref NodeRef
-		if json.Unmarshal(raw, &ref) == nil {
-			known[ref] = raw
-		}
-	}
-	out := make([]json.RawMessage, len(voters))
-	for i, v := range voters {
-		if out[i] = known[v]; out[i] == nil {
-			o := object{}
-			o.set("node_id", v.NodeID)
-			o.set("incarnation", v.Incarnation)
-			out[i] = o.bytes()
-		}
-	}
-	return out
 }

@@ -43,7 +43,11 @@ type Cutover struct {
 	writeID string
 }
 
-const cutoverField = "cutover"
+// storedCutover is the JSON of a cluster.json that holds only a Cutover.
+type storedCutover struct {
+	Cutover Cutover `json:"cutover"`
+	WriteID string  `json:"write_id"`
+}
 
 // allows is the safety rule of a cutover: an attempt ends once, as done or as aborted, and only an
 // aborted attempt has a successor. A done one can be revoked until a cluster replaces it. Between
@@ -92,25 +96,21 @@ func (e *CutoverError) Unwrap() error { return ErrNotFound }
 
 // parseClusterObject parses cluster.json, and fails with a *CutoverError if it holds no cluster.
 func parseClusterObject(b []byte, v objectstore.Version) (object, error) {
-	o, err := parseObject(b)
-	if err != nil {
-		return nil, &DamagedError{Key: ClusterKey, Err: err}
+	o, err := parseObject(ClusterKey, b)
+	if err != nil || o.has("cluster_id") || o.has("epoch") || !o.has("cutover") {
+		return o, err
 	}
-	if o[cutoverField] == nil || o["cluster_id"] != nil || o["epoch"] != nil {
-		return o, nil
+	var s storedCutover
+	if err := o.decode(&s, "/write_id"); err != nil {
+		return object{}, err
 	}
-	c := Cutover{version: v}
-	f := &fields{key: ClusterKey, obj: o}
-	f.get(cutoverField, &c)
-	f.get("write_id", &c.writeID)
+	c := s.Cutover
+	c.version, c.writeID = v, s.WriteID
 	known := []CutoverState{CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone, CutoverRevoked}
 	if !slices.Contains(known, c.State) {
-		f.fail(cutoverField, fmt.Errorf("unknown state %q", c.State))
+		return object{}, o.damaged("/cutover", fmt.Errorf("unknown state %q", c.State))
 	}
-	if f.err != nil {
-		return nil, f.err
-	}
-	return nil, &CutoverError{c}
+	return object{}, &CutoverError{c}
 }
 
 // ReadCutover returns the bucket's latest cutover, or the zero Cutover if it has had none.
@@ -124,10 +124,14 @@ func ReadCutover(ctx context.Context, store objectstore.Store) (c Cutover, err e
 	o, err := parseClusterObject(b, info.Version)
 	if e, ok := errors.AsType[*CutoverError](err); ok {
 		return e.Cutover, nil
+	} else if err != nil {
+		return c, err
 	}
-	f := &fields{key: ClusterKey, obj: o, err: err}
-	f.optional(cutoverField, &c)
-	return c, f.err
+	var s struct {
+		Cutover Cutover `json:"cutover"`
+	}
+	err = o.decode(&s)
+	return s.Cutover, err
 }
 
 // SwapCutover replaces from, a result of ReadCutover. It fails like SwapCluster.
@@ -144,11 +148,8 @@ func SwapCutover(ctx context.Context, store objectstore.Store, from, to Cutover)
 
 func putCutover(ctx context.Context, store objectstore.Store, to Cutover, cond objectstore.Condition) error {
 	writeID := newWriteID()
-	o := object{}
-	o.set(cutoverField, to)
-	o.set("write_id", writeID)
 	r := New(store, "")
-	_, err := r.cas(ctx, ClusterKey, o.bytes(), writeID, cond, func(ctx context.Context) (document, error) {
+	_, err := r.cas(ctx, ClusterKey, encodeObject(storedCutover{to, writeID}), writeID, cond, func(ctx context.Context) (document, error) {
 		_, c, err := ReadAnyCluster(ctx, store)
 		return clusterDocument(c, err)
 	})
@@ -178,8 +179,7 @@ func (r *Registry) adoptOrSucceed(ctx context.Context, c Cluster) (Cluster, erro
 	if followed := e.Cutover.Followed; !followed.IsZero() {
 		c.Origin = followed.Origin(c.Origin)
 	}
-	c.raw = object{}
-	c.raw.set(cutoverField, e.Cutover)
+	c.stored.Cutover = marshal(e.Cutover)
 	c, err = r.putCluster(ctx, c, objectstore.IfMatch(e.Cutover.version))
 	if errors.Is(err, ErrConflict) {
 		return r.Cluster(ctx)

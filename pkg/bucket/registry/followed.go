@@ -101,7 +101,7 @@ func RestoreFollowed(ctx context.Context, store objectstore.Store, c Cutover) er
 	case err != nil:
 		return readError(ClusterKey, err)
 	}
-	if _, err := parseObject(b); err == nil {
+	if _, err := parseObject(ClusterKey, b); !Garbled(err) {
 		return ErrConflict
 	}
 	return putCutover(ctx, store, c, objectstore.IfMatch(info.Version))

@@ -51,13 +51,14 @@ func parseHead(b []byte, v objectstore.Version) (Head, error) {
 	if err != nil {
 		return Head{}, err
 	}
-	var h Head
-	f := &fields{key: ClusterKey, obj: o}
-	f.get("cluster_id", &h.ClusterID)
-	f.optional("trust", &h.Trust)
-	if f.err != nil {
-		return Head{}, f.err
+	var s struct {
+		ClusterID string `json:"cluster_id"`
+		Trust     Trust  `json:"trust"`
 	}
-	h.ClusterID, h.Encrypted = encryption.UnmarkID(h.ClusterID)
+	if err := o.decode(&s, "/cluster_id"); err != nil {
+		return Head{}, err
+	}
+	h := Head{Trust: s.Trust}
+	h.ClusterID, h.Encrypted = encryption.UnmarkID(s.ClusterID)
 	return h, nil
 }

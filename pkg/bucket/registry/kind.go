@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -54,8 +55,8 @@ func DocumentOf(c Cluster, err error) (Document, error) {
 
 // Cutover returns the cutover from which the cluster began, or the zero Cutover.
 func (c *Cluster) Cutover() (found Cutover) {
-	f := &fields{key: ClusterKey, obj: c.raw}
-	f.optional(cutoverField, &found) // a cluster doesn't depend on the field, so damage is ignored
+	// A cluster doesn't depend on the field, so damage is ignored. Unlike json/v2, this decoder continues after it.
+	_ = json.Unmarshal(c.stored.Cutover, &found)
 	return found
 }
 

@@ -34,8 +34,8 @@ func TestListenersOfALaterVersionEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	have.raw.set("seq", have.seq+1)
-	overwrite(t, store, NodeKey(n.NodeID), string(have.raw.bytes()))
+	have.stored.Seq++
+	overwrite(t, store, NodeKey(n.NodeID), string(encodeObject(have.stored)))
 	if got, err := r.Node(ctx, n.NodeID); err != nil || got.ListenerURLs != nil || got.PlainText {
 		t.Errorf("read %q, plain text %v, %v", got.ListenerURLs, got.PlainText, err)
 	}

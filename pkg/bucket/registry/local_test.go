@@ -70,7 +70,7 @@ func TestLocalInTheDocument(t *testing.T) {
 		t.Fatalf("%+v", c.Durability)
 	}
 	var old releasedDurability
-	if err := json.Unmarshal(c.raw["durability"], &old); err != nil || old.Mode != ModeQuorum || old.Quorum != 0 || len(old.Voters) != 1 || old.Voters[0] != x {
+	if err := json.Unmarshal(marshal(c.stored.Durability), &old); err != nil || old.Mode != ModeQuorum || old.Quorum != 0 || len(old.Voters) != 1 || old.Voters[0] != x {
 		t.Errorf("released versions read %+v, %v", old, err)
 	}
 	if c = change(func(c *Cluster) { c.Epoch++ }); c.Durability.Alone() == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,7 +27,7 @@ type Members struct {
 	Silent    map[string]Silence // by node id
 
 	version objectstore.Version
-	raw     object
+	unknown jsontext.Value // see storedMembers
 }
 
 // Silence records when a registered node stopped sending heartbeats, for the next leading elector.
@@ -45,61 +46,50 @@ type Expected struct {
 	Learner  bool     `json:"learner"`
 }
 
-func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, error) {
-	m := Members{version: v}
-	var err error
-	if m.raw, err = parseObject(b); err != nil {
-		return Members{}, &DamagedError{Key: MembersKey, Err: err}
-	}
-	f := &fields{key: MembersKey, obj: m.raw}
-	f.get("cluster_id", &m.ClusterID)
-	if f.err == nil && m.ClusterID != clusterID {
-		return Members{}, &ClusterMismatchError{Key: MembersKey, Want: clusterID, Found: m.ClusterID}
-	}
-	f.get("seq", &m.Seq)
-	f.get("write_id", &m.WriteID)
-	f.optional("expected", &m.Expected)
-	f.optional("removed", &m.Removed)
-	f.optional("silent", &m.Silent)
-	ids := f.child("members")
-	m.IDs = make(map[string]uint64, len(ids.obj))
-	owner := map[uint64]string{}
-	for node := range ids.obj {
-		var id uint64
-		ids.get(node, &id)
-		if other, taken := owner[id]; ids.err == nil && (id == 0 || taken) {
-			ids.fail(node, fmt.Errorf("member id %d is zero or also that of %q", id, other))
-		}
-		owner[id], m.IDs[node] = node, id
-	}
-	if ids.err != nil {
-		return Members{}, ids.err
-	}
-	return m, nil
+// storedMembers is the JSON of members.json.
+type storedMembers struct {
+	ClusterID string             `json:"cluster_id"`
+	Seq       int64              `json:"seq"`
+	WriteID   string             `json:"write_id"`
+	IDs       map[string]uint64  `json:"members"`
+	Expected  []Expected         `json:"expected,omitempty"`
+	Removed   []uint64           `json:"removed,omitempty"`
+	Silent    map[string]Silence `json:"silent,omitempty"`
+	Unknown   jsontext.Value     `json:",embed"`
 }
 
+func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, error) {
+	o, err := parseOwnObject(MembersKey, b, clusterID)
+	if err != nil {
+		return Members{}, err
+	}
+	var s storedMembers
+	if err := o.decode(&s, "/seq", "/write_id", "/members"); err != nil {
+		return Members{}, err
+	}
+	owner := map[uint64]string{}
+	for node, id := range s.IDs {
+		if other, taken := owner[id]; id == 0 || taken {
+			return Members{}, &DamagedError{Key: MembersKey, Field: "members." + node, Err: fmt.Errorf("member id %d is zero or also that of %q", id, other)}
+		}
+		owner[id] = node
+	}
+	return Members{
+		ClusterID: s.ClusterID, Seq: s.Seq, WriteID: s.WriteID,
+		IDs: s.IDs, Expected: s.Expected, Removed: s.Removed, Silent: s.Silent,
+		version: v, unknown: s.Unknown,
+	}, nil
+}
+
+// encode advances m to its next version, and returns the JSON.
 func (m *Members) encode() []byte {
 	m.Seq++
 	m.WriteID = newWriteID()
-	o := m.raw.clone()
-	o.set("cluster_id", m.ClusterID)
-	o.set("seq", m.Seq)
-	o.set("write_id", m.WriteID)
-	o.set("members", m.IDs)
-	delete(o, "expected")
-	if len(m.Expected) > 0 {
-		o.set("expected", m.Expected)
-	}
-	delete(o, "removed")
-	if len(m.Removed) > 0 {
-		o.set("removed", m.Removed)
-	}
-	delete(o, "silent")
-	if len(m.Silent) > 0 {
-		o.set("silent", m.Silent)
-	}
-	m.raw = o
-	return o.bytes()
+	return encodeObject(storedMembers{
+		ClusterID: m.ClusterID, Seq: m.Seq, WriteID: m.WriteID,
+		IDs: m.IDs, Expected: m.Expected, Removed: m.Removed, Silent: m.Silent,
+		Unknown: m.unknown,
+	})
 }
 
 // add assigns a member id to each node that has none, and reports whether it assigned any.

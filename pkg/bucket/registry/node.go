@@ -46,7 +46,7 @@ type Node struct {
 	writeID string
 	earlier []start // other incarnations, newest first
 	version objectstore.Version
-	raw     object
+	stored  storedNode // as last read or written
 }
 
 // Member is how a node appears in etcd's member list.
@@ -64,20 +64,12 @@ type start struct {
 	Count       int64  `json:"start_counter"`
 }
 
-// listeners is the stored form of a node's client listeners. It is valid only if Seq equals the document's seq, because
-// earlier releases preserve the field without updating it.
-type listeners struct {
-	Seq       int64    `json:"seq"`
-	URLs      []string `json:"urls"`
-	PlainText bool     `json:"plain_text"`
-}
-
 // maxEarlier limits the earlier incarnations in a document. Disks are rarely lost or replaced.
 const maxEarlier = 16
 
 // supersede makes n the next version of the given document, and carries over the start counts of other incarnations.
 func (n *Node) supersede(have *Node) {
-	n.raw, n.seq, n.earlier = have.raw, have.seq, nil
+	n.stored, n.seq, n.earlier = have.stored, have.seq, nil
 	for _, s := range append([]start{{have.Incarnation, have.StartCount}}, have.earlier...) {
 		if s.Incarnation != n.Incarnation && len(n.earlier) < maxEarlier {
 			n.earlier = append(n.earlier, s)
@@ -110,54 +102,6 @@ func Address(nodeURL string) string {
 	return nodeURL
 }
 
-func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, error) {
-	n := Node{version: info.Version, Modified: info.Modified}
-	var err error
-	if n.raw, err = parseObject(b); err != nil {
-		return Node{}, &DamagedError{Key: key, Err: err}
-	}
-	f := &fields{key: key, obj: n.raw}
-	f.get("cluster_id", &n.ClusterID)
-	if f.err == nil && n.ClusterID != clusterID {
-		return Node{}, &ClusterMismatchError{Key: key, Want: clusterID, Found: n.ClusterID}
-	}
-	f.get("node_id", &n.NodeID)
-	f.get("incarnation", &n.Incarnation)
-	f.get("start_counter", &n.StartCount)
-	f.get("version", &n.Version)
-	f.get("client_urls", &n.ClientURLs)
-	f.get("peer_urls", &n.PeerURLs)
-	f.get("seq", &n.seq)
-	f.get("write_id", &n.writeID)
-	f.get("start_id", &n.StartID)
-	var goneSeq, lostSeq, sleepsSeq, keySeq int64
-	f.optional("gone_seq", &goneSeq)
-	f.optional("lost_seq", &lostSeq)
-	f.optional("sleeps_seq", &sleepsSeq)
-	f.optional("key_seq", &keySeq)
-	f.optional("lost_at_epoch", &n.lostAt)
-	f.optional("earlier", &n.earlier)
-	var l listeners
-	f.optional("listeners", &l)
-	if l.Seq == n.seq {
-		n.ListenerURLs, n.PlainText = l.URLs, l.PlainText
-	}
-	f.optional("member", &n.Member)
-	n.Protocol = parseProtocol(f, n.seq)
-	if f.err != nil {
-		return Node{}, f.err
-	}
-	n.Gone, n.lost = goneSeq != 0 && goneSeq == n.seq, lostSeq != 0 && lostSeq == n.seq
-	n.Sleeps, n.HasKey = sleepsSeq != 0 && sleepsSeq == n.seq, keySeq != 0 && keySeq == n.seq
-	if err := n.validate(); err != nil {
-		return Node{}, &DamagedError{Key: key, Err: err}
-	}
-	if NodeKey(n.NodeID) != key {
-		return Node{}, &DamagedError{Key: key, Field: "node_id", Err: fmt.Errorf("is %q, which belongs at %s", n.NodeID, NodeKey(n.NodeID))}
-	}
-	return n, nil
-}
-
 func (n *Node) validate() error {
 	switch {
 	case n.NodeID == "" || strings.Contains(n.NodeID, "/"):
@@ -172,54 +116,4 @@ func (n *Node) validate() error {
 		return fmt.Errorf("peer_urls %q: expected at least one, none empty", n.PeerURLs)
 	}
 	return nil
-}
-
-func (n *Node) encode() []byte {
-	n.seq++
-	n.writeID = newWriteID()
-	o := n.raw.clone()
-	o.set("cluster_id", n.ClusterID)
-	o.set("node_id", n.NodeID)
-	o.set("incarnation", n.Incarnation)
-	o.set("start_counter", n.StartCount)
-	o.set("version", n.Version)
-	o.set("client_urls", n.ClientURLs)
-	o.set("peer_urls", n.PeerURLs)
-	o.set("seq", n.seq)
-	o.set("write_id", n.writeID)
-	o.set("start_id", n.StartID)
-	if len(n.earlier) > 0 {
-		o.set("earlier", n.earlier)
-	} else {
-		delete(o, "earlier")
-	}
-	if len(n.ListenerURLs) > 0 || n.PlainText {
-		o.set("listeners", listeners{n.seq, n.ListenerURLs, n.PlainText})
-	} else {
-		delete(o, "listeners")
-	}
-	delete(o, "member")
-	if n.Member != nil {
-		o.set("member", n.Member)
-	}
-	if n.Protocol != 0 {
-		o.set("protocol", registeredProtocol{n.seq, n.Protocol})
-	}
-	// Flags are stored as the current seq, so that the next registration clears them, even if it comes from a release
-	// that only preserves the fields.
-	if n.Gone {
-		o.set("gone_seq", n.seq)
-	}
-	if n.Sleeps {
-		o.set("sleeps_seq", n.seq)
-	}
-	if n.HasKey {
-		o.set("key_seq", n.seq)
-	}
-	if n.lost {
-		o.set("lost_seq", n.seq)
-		o.set("lost_at_epoch", n.lostAt)
-	}
-	n.raw = o
-	return o.bytes()
 }

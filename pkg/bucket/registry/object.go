@@ -1,138 +1,148 @@
 package registry
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
+	"slices"
+	"strings"
 )
 
-// object is a JSON object with undecoded values, so that unknown fields survive a read-modify-write.
-type object map[string]json.RawMessage
+// Each document has a struct that mirrors its JSON: storedCluster, storedCutover, storedMembers and storedNode. A
+// jsontext.Value with the tag ",embed" collects the fields of other releases, so that a write carries them over.
 
 var (
-	errDuplicate = errors.New("field appears twice")
-	errMissing   = errors.New("field is missing")
-	errTrailing  = errors.New("bytes follow the document")
+	// reading accepts invalid UTF-8, as every release has. Otherwise one such byte would make a document Garbled.
+	reading = json.JoinOptions(jsonv1.FormatDurationAsNano(true), jsontext.AllowInvalidUTF8(true))
+	// writing produces the bytes that every release has written.
+	writing = jsonv1.DefaultOptionsV1()
 )
 
-// parseObject parses exactly one JSON object. Field names are case-sensitive and must be unique.
-func parseObject(b []byte) (object, error) {
-	d := json.NewDecoder(bytes.NewReader(b))
-	if t, err := d.Token(); err != nil {
-		return nil, fmt.Errorf("not JSON: %w", err)
-	} else if t != json.Delim('{') {
-		return nil, fmt.Errorf("not a JSON object")
-	}
-	o := object{}
-	for d.More() {
-		t, err := d.Token()
-		if err != nil {
-			return nil, fmt.Errorf("not JSON: %w", err)
-		}
-		name := t.(string) // the decoder allows nothing else as a field name
-		if _, dup := o[name]; dup {
-			return nil, fmt.Errorf("%q: %w", name, errDuplicate)
-		}
-		var v json.RawMessage
-		if err := d.Decode(&v); err != nil {
-			return nil, fmt.Errorf("%q: not JSON: %w", name, err)
-		}
-		o[name] = v
-	}
-	if _, err := d.Token(); err != nil {
-		return nil, fmt.Errorf("not JSON: %w", err)
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return nil, errTrailing
+var (
+	errMissing   = errors.New("field is missing")
+	errNotObject = errors.New("not a JSON object")
+)
+
+// object is a document that is known to be one JSON object, in which no name appears twice.
+type object struct {
+	key    string
+	body   []byte
+	fields map[string]jsontext.Value
+}
+
+// parseObject checks the syntax of the document at key. Its error is a *DamagedError.
+func parseObject(key string, body []byte) (object, error) {
+	o := object{key: key, body: body}
+	err := json.Unmarshal(body, &o.fields, reading)
+	switch syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err); {
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		at := syntax.JSONPointer
+		return object{}, o.damaged(at.Parent(), fmt.Errorf("%q: field appears twice", at.LastToken()))
+	case isSyntax:
+		return object{}, o.damaged("", fmt.Errorf("not JSON: %w", syntax.Err))
+	case err != nil, o.fields == nil:
+		return object{}, o.damaged("", errNotObject)
 	}
 	return o, nil
 }
 
-// get decodes a required field into v. It treats null as missing.
-func (o object) get(name string, v any) error {
-	raw, ok := o[name]
-	if !ok || bytes.Equal(bytes.TrimSpace(raw), []byte("null")) {
-		return errMissing
+func (o object) has(name string) bool { return o.fields[name] != nil }
+
+// decode fills the struct at v. Its error is a *DamagedError.
+//
+// Package json takes both null and a missing field for zero, and a zero epoch or quorum would pass for a valid one. So
+// decode insists on the required fields. It also refuses null for each field that v declares for the document itself,
+// or for a required object. Elsewhere, releases do write null for an empty list.
+func (o object) decode(v any, required ...jsontext.Pointer) error {
+	kinds := map[jsontext.Pointer]jsontext.Kind{}
+	if err := json.Unmarshal(o.body, v, reading, noteKinds(kinds)); err != nil {
+		return o.wrongValue(err)
 	}
-	if err := json.Unmarshal(raw, v); err != nil {
-		if te, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			return fmt.Errorf("is a JSON %s, expected %s", te.Value, te.Type)
+	for _, field := range slices.Concat(required, slices.Sorted(maps.Keys(kinds))) {
+		kind, found := kinds[field]
+		refusesNull := field.Parent() == "" || slices.Contains(required, field.Parent())
+		if !found || (kind == jsontext.KindNull && refusesNull) {
+			return o.damaged(field, errMissing)
 		}
-		return err
 	}
 	return nil
 }
 
-// set replaces a field. It panics if v can't be marshalled.
-func (o object) set(name string, v any) {
-	b, err := json.Marshal(v)
+// noteKinds makes json.Unmarshal record the kind of each field that it decodes. It leaves out those that stay raw.
+func noteKinds(kinds map[jsontext.Pointer]jsontext.Kind) json.Options {
+	return json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, into any) error {
+		_, staysRaw := into.(*jsontext.Value)
+		within, tokens := d.StackIndex(d.StackDepth())
+		followsName := within == jsontext.KindBeginObject && tokens%2 == 1
+		if followsName && !staysRaw {
+			kinds[d.StackPointer()] = d.PeekKind()
+		}
+		return errors.ErrUnsupported // leaves the value to the usual rules
+	}))
+}
+
+// clusterID decodes only cluster_id, so that another cluster's document is reported as such, whatever else it holds.
+func (o object) clusterID() (string, error) {
+	var s struct {
+		ID string `json:"cluster_id"`
+	}
+	err := o.decode(&s, "/cluster_id")
+	return s.ID, err
+}
+
+// parseOwnObject is like parseObject, and also fails if the document belongs to another cluster.
+func parseOwnObject(key string, body []byte, clusterID string) (object, error) {
+	o, err := parseObject(key, body)
 	if err != nil {
-		panic(fmt.Sprintf("registry: marshalling %q: %v", name, err))
+		return object{}, err
 	}
-	o[name] = b
+	found, err := o.clusterID()
+	if err == nil && found != clusterID {
+		err = &ClusterMismatchError{Key: key, Want: clusterID, Found: found}
+	}
+	return o, err
 }
 
-func (o object) clone() object {
-	c := make(object, len(o)+8)
-	maps.Copy(c, o)
-	return c
+func (o object) wrongValue(err error) error {
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	if !ok {
+		return o.damaged("", err)
+	}
+	if wrong.Err != nil {
+		return o.damaged(wrong.JSONPointer, fmt.Errorf("is not a valid %s: %w", wrong.GoType, wrong.Err))
+	}
+	return o.damaged(wrong.JSONPointer, fmt.Errorf("is a JSON %s, expected %s", kindNames[wrong.JSONKind], wrong.GoType))
 }
 
-// bytes encodes the document, indented for readability.
-func (o object) bytes() []byte {
-	b, err := json.MarshalIndent(map[string]json.RawMessage(o), "", "  ")
+var kindNames = map[jsontext.Kind]string{
+	jsontext.KindString: "string", jsontext.KindNumber: "number", jsontext.KindTrue: "bool", jsontext.KindFalse: "bool",
+	jsontext.KindBeginObject: "object", jsontext.KindBeginArray: "array",
+}
+
+func (o object) damaged(field jsontext.Pointer, err error) error {
+	return &DamagedError{Key: o.key, Field: strings.Join(slices.Collect(field.Tokens()), "."), Err: err}
+}
+
+// encodeObject returns a document's JSON, indented and with its fields in alphabetical order.
+func encodeObject(v any) []byte {
+	var fields map[string]jsontext.Value
+	if err := json.Unmarshal(marshal(v), &fields, writing); err != nil {
+		panic(fmt.Sprintf("registry: sorting the fields of %T: %v", v, err))
+	}
+	return append(marshal(fields, jsontext.WithIndent("  ")), '\n')
+}
+
+func marshal(v any, options ...json.Options) jsontext.Value {
+	b, err := json.Marshal(v, writing, json.JoinOptions(options...))
 	if err != nil {
-		panic(fmt.Sprintf("registry: marshalling a document: %v", err))
+		panic(fmt.Sprintf("registry: marshalling %T: %v", v, err))
 	}
-	return append(b, '\n')
-}
-
-// fields reads many fields of one document and keeps the first error.
-type fields struct {
-	key, path string
-	obj       object
-	err       error
-}
-
-func (f *fields) get(name string, v any) {
-	if f.err != nil {
-		return
-	}
-	if err := f.obj.get(name, v); err != nil {
-		f.fail(name, err)
-	}
-}
-
-// optional decodes a field that earlier releases omit. If the field is absent, v is unchanged. null is an error.
-func (f *fields) optional(name string, v any) {
-	if _, ok := f.obj[name]; ok {
-		f.get(name, v)
-	}
-}
-
-func (f *fields) fail(name string, err error) {
-	if f.err == nil {
-		f.err = &DamagedError{Key: f.key, Field: f.path + name, Err: err}
-	}
-}
-
-// child reads a required field that is itself an object.
-func (f *fields) child(name string) *fields {
-	var raw json.RawMessage
-	f.get(name, &raw)
-	if f.err != nil {
-		return &fields{key: f.key, err: f.err}
-	}
-	o, err := parseObject(raw)
-	if err != nil {
-		f.fail(name, err)
-	}
-	return &fields{key: f.key, path: f.path + name + ".", obj: o, err: f.err}
+	return b
 }
 
 func newWriteID() string {

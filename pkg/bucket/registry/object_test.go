@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -16,13 +18,20 @@ func FuzzParse(f *testing.F) {
 	n.ClusterID, n.StartID = "c1", "s"
 	f.Add(n.encode())
 	f.Add([]byte(`{"cluster_id": "c1", "primary": {"node_id": [`))
+	for _, doc := range []string{fullCluster, fullMembers, fullNode, fullCutover} {
+		f.Add([]byte(strings.NewReplacer(`"cluster_id":"c"`, `"cluster_id":"c1"`, `"node_id":"n"`, `"node_id":"n1"`).Replace(doc)))
+	}
+	count := func(unknown []byte) int {
+		o, _ := parseObject("", unknown)
+		return len(o.fields)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, err := parseCluster(b, "v", "c1"); err == nil {
 			again, err := parseCluster(c.encode(), "v", "c1")
-			if err != nil || again.Epoch != c.Epoch || again.Primary != c.Primary || !again.Durability.Equal(c.Durability) || len(again.raw) != len(c.raw) {
+			if err != nil || again.Epoch != c.Epoch || again.Primary != c.Primary || !again.Durability.Equal(c.Durability) || count(again.stored.Unknown) != count(c.stored.Unknown) {
 				t.Errorf("%+v became %+v: %v", c, again, err)
 			}
-		} else if !isDocumentProblem(err) {
+		} else if !isDocumentProblem(err) && !errors.As(err, new(*CutoverError)) && !Retired(err) {
 			t.Errorf("untyped: %v", err)
 		}
 		if m, err := parseMembers(b, "v", "c1"); err == nil {
