@@ -26,10 +26,15 @@ const (
 	CutoverTarget             // it follows an etcd, or a cutover from one has not finished
 )
 
-// State is a read-only survey of a bucket. It fetches facts on first use, because not every role may read every object,
-// so it is not an atomic snapshot. Use a new State for each decision, from one goroutine.
+// State is a read-only survey of a bucket. It answers the question that a server or a command asks before it changes
+// anything: what is in this bucket?
 //
-// After a request fails, the results of all methods are meaningless. Check Err before acting on them.
+// Kind gives the summary. It goes by cluster.json if that exists, and otherwise by the other objects. The other methods
+// give the facts behind it, for decisions that need more. A State fetches each fact on first use, because not every
+// role may read every object. So it is not an atomic snapshot. Use a new State for each decision, from one goroutine.
+//
+// A State keeps the error of a failed request, so that a rule can be written as a plain condition. After such a
+// failure, the results of all methods are meaningless. Check Err before acting on them.
 type State struct {
 	ctx   context.Context
 	store objectstore.Store

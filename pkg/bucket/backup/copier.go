@@ -61,8 +61,17 @@ type Options struct {
 	Metrics  *Metrics                          // optional
 }
 
-// Copier copies one bucket into another. Any number of Copiers may work on the same two buckets, because a Copier's
-// state is only a cache.
+// Copier copies one bucket into another. It creates objects in an order that leaves a valid history in the copy at
+// every moment, and overwrites none. Only Options.Tidy deletes any of that history.
+//
+// It has two jobs, which Run performs concurrently, so that a large snapshot doesn't delay the log:
+//
+//   - follow extends the copy's log. It checks that both buckets hold the same history, finds the copy's end, verifies
+//     the source's next chunks, and uploads them. If those are freed or damaged, it continues from a snapshot.
+//   - archive copies the pins and snapshots, and the older history that such a gap has left out.
+//
+// The copy itself is the only record of progress, and a Copier's fields are a cache of it. So a Copier may be killed at
+// any point, and any number may work on the same two buckets. They take turns (turn.go) only to save requests.
 type Copier struct {
 	o        Options
 	registry *registry.Registry

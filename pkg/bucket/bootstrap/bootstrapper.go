@@ -35,8 +35,16 @@ type Options struct {
 	NeedsHistory bool
 }
 
-// Bootstrapper establishes a cluster's initial history. It remembers which objects it has validated, so that retries
-// are cheap. It is not safe for concurrent use.
+// Bootstrapper establishes a cluster's initial history. EnsureCluster takes these steps, and skips those that are done:
+//
+//  1. It surveys the bucket, and chooses the source of the history by the rule Begin.
+//  2. It validates that source. It remembers the result for each version of an object, so retries are cheap.
+//  3. It creates cluster.json, which fixes the history's origin. An elector that loses this race takes the winner's.
+//  4. Unless an elector has already led, it checks the source against that document, and turns a bootstrap.netsy into
+//     the snapshot that nodes load.
+//
+// Each step follows from the bucket's contents alone, so any elector can continue after another one's crash. A
+// Bootstrapper is not safe for concurrent use.
 type Bootstrapper struct {
 	o         Options
 	validated map[string]validation // by object key

@@ -28,6 +28,17 @@ const (
 )
 
 // Ring is a process's view of a keyring. It implements encryption.Keyring, and is safe for concurrent use.
+//
+// The keyring is one signed Document, in which the data keys are sealed for each master key. A Ring uses its master key
+// once, to unwrap a private key, and can then open every later version without it. The opened version is an immutable
+// view, which is swapped as a whole, so reading a file with a known key costs neither a lock nor a request.
+//
+// The view changes in two ways. sync reads the bucket's document, and adopts it only if it follows the known one.
+// update changes the document with one conditional write. A file that names an unknown key also causes a sync.
+//
+// netsyctl gets a Ring from Open, and changes the keys with the methods in manage.go. A server gets one from Join, and
+// calls Run. That polls the document, puts it back if it is lost, and reports in a Holder which keys the process uses.
+// On a node it also takes the next step of switching encryption on, or of a rotation.
 type Ring struct {
 	store    objectstore.Store // nil if the keyring was given as bytes
 	identity *identity         // nil without a master key

@@ -101,6 +101,18 @@ var (
 )
 
 // Lock competes for one lock object. Only one call of Run may be active; the other methods are safe for concurrent use.
+//
+// Run alternates between waiting (acquire.go) and leading, during which it rewrites the object (renew.go). The lock
+// changes hands in four ways:
+//
+//   - The holder releases it, and a waiter takes it without waiting for the timeout.
+//   - The object stays unchanged for Options.Timeout, and a waiter replaces it.
+//   - The holder stops answering its deputy, a waiter that the object names, which then takes over sooner (deputy.go).
+//   - A waiter that reaches more of the cluster challenges the holder, which hands the lock over (challenge.go).
+//
+// The holder counts its time from when it sent its last successful renewal, and a waiter from when it first saw that
+// version, which is later. So the holder's time ends first. A paused process notices that late, so a leader asks MayAct
+// just before it acts.
 type Lock struct {
 	o Options
 

@@ -16,6 +16,17 @@ import (
 )
 
 // Log reads the chain and creates its writers. It is stateless and safe for concurrent use.
+//
+// The chain has no index. Each chunk is an object whose key, its slot, is its first revision, and the next slot follows
+// from the chunk's last revision. A chunk is created only if its slot is empty, so the store decides between two
+// Primaries that want the same revision.
+//
+// Read follows the chain from a revision to its end. It downloads chunks ahead of its caller, and checks that each one
+// continues the one before.
+//
+// The compactor frees the slots that snapshots cover, and a Primary that was paused may then win such a slot again. Its
+// chunk has valid checksums, but is not history. So a read fails with ErrSuperseded if its slots may have been freed
+// meanwhile, and a Writer checks its first slot against the snapshots.
 type Log struct {
 	store     objectstore.Store
 	logger    hclog.Logger

@@ -16,8 +16,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Writer extends the chain during one term, one slot at a time. It is not safe for concurrent use. After its first
-// error, every later call returns that error.
+// Writer extends the chain during one term, one slot at a time.
+//
+// Append encodes a chunk once, with a random id, and creates it in the next slot if that is empty. If the answer is
+// lost, or says that the slot is taken, the Writer doesn't know who has the slot: a client library may have repeated
+// its own successful request. So the Writer reads the slot's header, and finds one of these:
+//
+//   - Its own id. The chunk is in the log.
+//   - Another writer's chunk, or a tombstone. Append fails.
+//   - Nothing. The first request may still arrive, so the Writer sends the same bytes again, and never other ones.
+//
+// A Writer is not safe for concurrent use. After its first error, every later call returns that error.
 type Writer struct {
 	// OutlastRefusal makes Append keep trying while the bucket refuses requests, for example because of a revoked key.
 	// Otherwise the first refusal is final.

@@ -27,6 +27,18 @@ const (
 )
 
 // Registry reads and writes the documents of one cluster. It caches nothing, and is safe for concurrent use.
+//
+// Every change takes the same steps: read a version, change a copy, and write the copy on the condition that the
+// version is still current. A write has three outcomes:
+//
+//   - It succeeds.
+//   - Another writer was first: ErrConflict. The methods named Update then start over. SwapCluster doesn't, because an
+//     elector's decision is valid only for the version that it has examined.
+//   - The response is lost. The Registry reads the document back, and looks for its own write_id. If the old version is
+//     still there, the write may yet arrive: ErrUnknownOutcome.
+//
+// A condition can't detect that the whole bucket was emptied or rolled back. So a process can give its Registry a
+// Witness, which remembers the last cluster.json, and Cluster refuses any version that contradicts that one.
 type Registry struct {
 	store     objectstore.Store
 	clusterID string

@@ -46,7 +46,17 @@ const (
 	Whole                // like Present, and also the history retained for restores
 )
 
-// Checker checks one bucket. It is not safe for concurrent use.
+// Checker checks one bucket while the nodes still have the data with which to repair it.
+//
+// A check reads what a new node would load: the newest snapshot, and the chunks after it. The Checker remembers the
+// version of each object that it found intact, so most checks read only new objects. At longer intervals it reads
+// everything again, and also the history that is kept for restores (see Depth and Schedule).
+//
+// A node calls Tick regularly, which runs the checks that are due. If the current state can't be restored, Tick calls
+// the node's repair, which publishes a snapshot from its disk, and checks again. The findings go into a Record in the
+// bucket, from which status reports them. netsyctl calls Check instead, which writes nothing.
+//
+// A Checker is not safe for concurrent use.
 type Checker struct {
 	o         Options
 	checked   objectstore.Store

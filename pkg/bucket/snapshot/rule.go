@@ -6,9 +6,6 @@ import (
 
 // A snapshot that is reduced up to revision P holds the state at P, followed by every record above P. The state is the
 // newest record at or below P of each key that is not deleted.
-//
-// A Builder sees the records in order, so it knows which ones form the state only when it reaches the first record above
-// P. It may not know P itself before then, because P must be below the last revision.
 
 // purgedBy returns the purged revision P for a snapshot with the given last revision. P is just below the compaction
 // revision, which must stay readable, but never below the purged revision of the base snapshot. The last revision is
@@ -21,16 +18,26 @@ func purgedBy(base, compaction, last record.Revision) record.Revision {
 // newest record of r's key at or below P.
 func isState(r *record.Record, newest record.Place) bool { return !r.Deleted && r.Place() == newest }
 
-// reducer reduces a history whose records are added in order.
+// reducer turns a history into the contents of a snapshot: the state at P, and then every record above P. It gets the
+// records in order, and emits them in order.
+//
+// The reducer can't emit a record at or below P when it arrives, because a later record of the same key may replace it.
+// It doesn't even know yet whether the record is at or below P: if no later revision follows, P ends up below the
+// record. So the records pass through three stages:
+//
+//   - The records of the latest revision wait in held.
+//   - When a later revision arrives, the held records move to the spool, and keys notes each key's newest one.
+//   - The first record above bound, or the end of the history, fixes P. The reducer emits each spooled record that is
+//     its key's newest and is no deletion. From then on, records pass straight through.
 type reducer struct {
-	purged record.Revision            // the purged revision P; valid once the field done is set
-	bound  record.Revision            // the value that P takes if the history continues beyond this revision
-	base   record.Revision            // the purged revision of the base snapshot, which is a lower bound for P
+	purged record.Revision            // P; valid once done is set
+	bound  record.Revision            // P, unless the history ends earlier: the revision before the compaction revision
+	base   record.Revision            // the lowest possible P: the base snapshot's
 	keys   *keys                      // tracks the keys of the records spooled or emitted so far
 	spool  spool                      // holds the records at or below P until the state is known
 	emit   func(*record.Record) error // receives the output, in order
 	held   []record.Record            // records of the latest revision, which is reduced only if another revision follows
-	bytes  []byte                     // the newest keys and values of the held records
+	bytes  []byte                     // the buffer into which keep copies the keys and values of held
 	done   bool                       // the state has been emitted; later records pass through
 }
 

@@ -21,6 +21,17 @@ import (
 )
 
 // Store gives access to the snapshots of one bucket. It is stateless and safe for concurrent use.
+//
+// A snapshot is one object that may be far larger than memory, so every step streams:
+//
+//   - Reading. List and NewestIntact find a snapshot, and Open returns a Reader, which downloads ranges ahead of its
+//     caller. Verify reads a whole snapshot only to check it.
+//   - Building. Merge passes an older snapshot and the chunks after it through a Builder, into a Draft in a temporary
+//     file. An import or a restore feeds a Builder itself.
+//   - Publishing. Publish uploads a Draft, and then reads it back, because the compactor deletes chunks on the strength
+//     of the snapshot.
+//
+// A Store deletes nothing. The compactor decides which snapshots to keep.
 type Store struct {
 	store    objectstore.Store
 	logger   hclog.Logger

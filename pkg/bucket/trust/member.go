@@ -43,8 +43,17 @@ var (
 	ErrReplaced = errors.New("another process is using this process's name")
 )
 
-// Member manages one process's private key, its published certificate, and its cache of the other processes'
-// certificates. Except for Sweep, its methods must not be called concurrently. Source is safe for concurrent use.
+// Member is a process's membership of a cluster without a CA, in which the right to write trust/ is the credential.
+//
+// New generates a key that never leaves memory, and Publish stores its certificate in the bucket, under the process's
+// role and name. In a handshake, Source accepts a peer whose key is the one stored under the peer's name. It looks that
+// up in the Member's directory, a cache of trust/, so known peers can connect while the bucket is unavailable.
+//
+// Run polls the stored certificates. If another process's is gone, its connections are closed. If this process's own is
+// gone or replaced, handleLoss decides whether that was a revocation, which ends Run, or an accident, which it repairs.
+// Leave deletes the certificate at the end. Sweep and Tidy do so for processes that were killed.
+//
+// Except for Sweep, the methods must not be called concurrently. Source is safe for concurrent use.
 type Member struct {
 	Source *identity.Source
 

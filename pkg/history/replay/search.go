@@ -26,6 +26,15 @@ const (
 )
 
 // search is one attempt to read, based on one listing of the snapshots.
+//
+// It tries the points from which the target could be reached, in the order that DESIGN.md gives. From each, it passes
+// the snapshot's records to the Visitor, and then those of the chunks that follow. A chunk in a slot that may have been
+// freed could be a deposed Primary's, so a Run must prove that the chunks continue the history.
+//
+// The Visitor gets records before they are proven, because holding them back would take too much memory. If an object
+// is damaged or the proof fails, the search resets the Visitor, and tries the next point.
+//
+// The compactor may free slots meanwhile. If it reaches one that the result relies on, readStable starts a new search.
 type search struct {
 	src       Source
 	snapshots *snapshot.Store

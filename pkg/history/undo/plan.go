@@ -41,6 +41,17 @@ type Options struct {
 }
 
 // Plan lists the writes that make a cluster's keys match a State.
+//
+// MakePlan builds it without writing, so that the user can review it:
+//
+//  1. It compares each key that may differ with the cluster. A difference becomes a Step, or is LeftOut with a reason.
+//  2. It orders the steps in levels, so that Kubernetes sees an object's owners before the object.
+//  3. It runs the methods whose names begin with check. Each looks for one way in which the writes could do harm or be
+//     reverted, such as a terminating namespace or a reclaimed volume, and may add warnings or remove steps.
+//
+// Apply then writes level by level, each key in a transaction of its own. A step is guarded by the mod revision that
+// the plan saw, so it overwrites nothing that the user wasn't shown. There is no journal: after an interruption, a new
+// plan for the same State has exactly the remaining steps.
 type Plan struct {
 	Steps      []*Step      `json:"steps"`    // in execution order
 	LeftOut    []LeftOut    `json:"left_out"` // keys that may differ and are not written, ordered by key

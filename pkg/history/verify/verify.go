@@ -82,6 +82,15 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 }
 
+// verifier checks a bucket that a cluster may be writing and compacting. Each attempt takes these steps:
+//
+//  1. It reads the documents, lists the files, and checks the keyring. Later files are ignored.
+//  2. It reads each listed file, and checks that the snapshots and chunks form one history. Without the data keys, it
+//     checks only their headers.
+//  3. It reads the documents again. Values that only grow, such as the epoch, must be compared with a version that is
+//     at least as recent as the files.
+//  4. It lists the snapshots again. If they have changed, a compactor may have caused the findings, and Run starts
+//     over.
 type verifier struct {
 	o         Options
 	snapshots *snapshot.Store

@@ -21,8 +21,19 @@ type Options struct {
 	Source    *identity.Source // if nil, certificates, electors' ports and clocks are not checked
 }
 
-// Collector reads the table of parts, and changes nothing. Only Poll may run concurrently with
-// another method.
+// Collector gathers what the bucket and the nodes say about a cluster. It changes nothing, and leaves the diagnosis to
+// package findings.
+//
+// It works through the table parts, in order. Each part adds its results to a Reading, which Reading.View turns into
+// the View that users see. The table also says which failures stop the reading. Most others become View.Problems, so
+// that a damaged bucket still shows all that is intact.
+//
+//   - A command calls ReadAll, which reads each part once.
+//   - The status page calls Refresh with its last Reading, which reads only the parts that are due. It asks the nodes
+//     through Poll, so that a slow bucket doesn't delay their answers.
+//   - A recovery calls ReadForRecovery, which reads only the parts that its safety depends on.
+//
+// Only Poll may run concurrently with another method.
 type Collector struct {
 	o    Options
 	reg  *registry.Registry

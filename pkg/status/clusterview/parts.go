@@ -94,7 +94,7 @@ var parts = []part{{
 	seen: func(s *Seen) *time.Time { return &s.Snapshots },
 }, {
 	name: "the record of settings", use: forDisplay, need: deniable, every: listEvery,
-	read: (*Collector).readPolicy, redact: redactRoles,
+	read: (*Collector).readSettings, redact: redactRoles,
 }, {
 	name: "the state of encryption", use: forDisplay, every: listEvery,
 	read: (*Collector).readEncryption, redact: redactEncryption,

@@ -47,8 +47,8 @@ type Settings struct {
 	Leftovers   []string                  `json:"leftovers,omitempty"` // see settings.Leftovers
 }
 
-// readPolicy reads the recorded settings and the processes' reports, which costs one request.
-func (c *Collector) readPolicy(ctx context.Context, r *Reading) error {
+// readSettings reads the recorded settings and the processes' reports, which costs one request.
+func (c *Collector) readSettings(ctx context.Context, r *Reading) error {
 	doc, err := settings.Read(ctx, c.o.Store)
 	if err == nil {
 		r.policy = doc

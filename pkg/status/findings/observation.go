@@ -11,6 +11,16 @@ import (
 )
 
 // Observation holds everything known about a cluster at one moment, with the age of each part.
+//
+// It is the only input of the diagnosis, which makes no request. So netsyctl and the status page reach the same result
+// from the same facts, and a test can describe any state as a value. Observe fills one from a single reading, and the
+// page from parts of different ages.
+//
+// Diagnose runs the table checks, in which causes come before their effects. Each check returns findings. Trouble from
+// a root cause ends the run, because findings about its effects would mislead. Report adds the verdict, which needs
+// positive evidence for both healthy and down.
+//
+// A part that was never read has a zero time in Seen. A check must tell that from a part that was read and found empty.
 type Observation struct {
 	View  *clusterview.View
 	Now   time.Time

@@ -61,6 +61,16 @@ type site struct {
 func newSite(o Options) site { return site{o, make(chan struct{}, maxViewers)} }
 
 // Page serves the status page. Its handler is safe for concurrent use.
+//
+// The page is unauthenticated, so its viewers must not be able to multiply the requests to the bucket or the nodes.
+// They share two caches: one of the bucket, and one of the nodes' answers, which is refreshed more often. A viewer that
+// finds a cache out of date starts one read, which all viewers wait for. Nothing is read while nobody looks.
+//
+// A viewer waits only for viewerTimeout, and then gets what is known, with its age. So the page also works while the
+// bucket hangs.
+//
+// From the two caches, each request builds a findings.Observation, redacts it, and diagnoses it as netsyctl status
+// would. Options.show words the result for the template.
 type Page struct {
 	site
 	bucket    cache[clusterview.Reading]
