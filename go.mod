@@ -28,7 +28,7 @@ require (
 	github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/common v0.75.0
 	github.com/tailscale/hujson v0.0.0-20260727124030-b80ff77dac4f
-	github.com/tidwall/btree v1.8.2 // not v2: see pkg/kv/mvcc/DESIGN.md
+	github.com/tidwall/btree v1.8.2 // not v2: see pkg/kv/keyspace/DESIGN.md
 	github.com/urfave/cli/v2 v2.27.7
 	github.com/xrash/smetrics v0.0.0-20261013231157-39c47d93efba
 	go.etcd.io/bbolt v1.5.1

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/daemon/internal/etcdflags"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 	"github.com/netsy-io/netsy/pkg/server"
 )
@@ -37,7 +37,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	switch {
 	case present(filepath.Join(member, "snap")) || present(filepath.Join(member, "wal")):
 		return refusal("%s holds etcd's files, which Netsy doesn't read. %s", p.DataDir, adviseImport(ctx, c, member))
-	case p.Bucket == own && !present(own) && mvcc.Exists(p.DataDir):
+	case p.Bucket == own && !present(own) && disklog.Exists(p.DataDir):
 		return refusal("the node in %s has run with a bucket, and now none is named: set NETSY_BUCKET again. If its bucket was %s, "+
 			"create that directory, and rebuild it as in docs/guides/lost-bucket.md", p.DataDir, own)
 	case p.Bucket == own || !isActiveBucket(ctx, own):

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -243,7 +243,7 @@ func TestUnreadableValue(t *testing.T) {
 	case <-ctx.Done():
 		t.Fatal("it serves on")
 	}
-	if err := c.Close(); !errors.Is(err, mvcc.ErrCorrupt) {
+	if err := c.Close(); !errors.Is(err, disklog.ErrCorrupt) {
 		t.Error(err)
 	}
 	again, other := begin(t, dir)

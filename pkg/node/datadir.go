@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/resync"
 )
@@ -20,8 +21,8 @@ func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
 	case errors.Is(err, registry.ErrRolledBack):
 		n.log.Warn("the data directory may be older than this node's last promise: it becomes a new incarnation", "event", logevent.NewIncarnation, "reason", err)
 		return n.tryStore(ctx, true)
-	case errors.Is(err, mvcc.ErrCorrupt):
-		aside, serr := mvcc.SetAside(n.o.DataDir)
+	case errors.Is(err, disklog.ErrCorrupt):
+		aside, serr := disklog.SetAside(n.o.DataDir)
 		if serr != nil {
 			return nil, errors.Join(err, serr)
 		}
@@ -34,7 +35,7 @@ func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
 func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, error) {
 	st, err := mvcc.Open(ctx, mvcc.Options{
 		Dir: n.o.DataDir, ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, NewIncarnation: newIncarnation, ValueCache: n.o.ValueCache,
-		Logger: n.log.Named("mvcc"), Metrics: n.meters.mvcc,
+		Logger: n.log.Named("mvcc"), Metrics: n.meters.disk, KeyspaceMetrics: n.meters.keyspace,
 		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.Testing.BeforeDiskWrite, WriteError: n.o.Testing.DiskWriteError,
 		LargeDeletion: n.o.Testing.LargeDeletion,
 	})
@@ -78,12 +79,12 @@ func (n *Node) closeStore(err, diskNeeded error) error {
 		_ = n.mvcc.Close() // ignore the error, because the final write is likely to fail
 	case errors.Is(err, resync.ErrFull):
 		_ = n.mvcc.Close() // ignore the error, because the final write is likely to fail
-		if failed := mvcc.Remove(n.o.DataDir); failed != nil {
+		if failed := disklog.Remove(n.o.DataDir); failed != nil {
 			return errors.Join(err, failed)
 		}
 	default:
 		closed := n.mvcc.Close()
-		if err == nil && errors.Is(closed, mvcc.ErrDisk) {
+		if err == nil && errors.Is(closed, disklog.ErrDisk) {
 			return nil // the disk may be deleted, so it doesn't matter whether the final write succeeded
 		}
 		return errors.Join(err, closed)

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/fitness"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
@@ -23,10 +23,10 @@ func (n *Node) storeFailed(err error) error {
 	case storeUnusable(err):
 		n.fail(fmt.Errorf("node: the local store is unusable: %w", err))
 		return n.fatal()
-	case errors.Is(err, mvcc.ErrDisk):
+	case errors.Is(err, disklog.ErrDisk):
 		n.log.Error("the local disk is failing; staying out of elections until it works", "event", logevent.StoreDegraded, "error", err)
 		n.health.Degrade(fitness.Disk, err.Error())
-		if mvcc.IsFull(err) {
+		if disklog.IsFull(err) {
 			signal(n.diskFull)
 		}
 	}
@@ -34,12 +34,12 @@ func (n *Node) storeFailed(err error) error {
 }
 
 // storeUnusable reports whether err means that the store must be reopened.
-func storeUnusable(err error) bool { return errors.Is(err, mvcc.ErrPoisoned) || damaged(err) }
+func storeUnusable(err error) bool { return errors.Is(err, disklog.ErrPoisoned) || damaged(err) }
 
 // damaged reports whether err means that the database file is corrupt, as opposed to a read error that only makes it
 // look corrupt.
 func damaged(err error) bool {
-	return errors.Is(err, mvcc.ErrCorrupt) && !errors.Is(err, mvcc.ErrDisk)
+	return errors.Is(err, disklog.ErrCorrupt) && !errors.Is(err, disklog.ErrDisk)
 }
 
 // termFailed handles the error that ended a term or prevented its start. If the next term on this

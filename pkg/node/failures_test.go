@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -32,11 +33,11 @@ func TestWhatATermEndsFor(t *testing.T) {
 		{fmt.Errorf("%w: %w", primary.ErrDeposed, objectstore.ErrUnavailable), primary.Superseded, false},
 		{primary.ErrStopped, primary.Stopped, false},
 		{objectlog.ErrSlotFreed, primary.Superseded, false},
-		{&mvcc.PromisedError{}, primary.Superseded, false},
-		{&mvcc.ServedError{}, primary.Superseded, false},
-		{mvcc.ErrDisk, primary.DiskFailed, false},
-		{mvcc.ErrPoisoned, primary.DiskFailed, false},
-		{mvcc.ErrCorrupt, primary.DiskFailed, false},
+		{&disklog.PromisedError{}, primary.Superseded, false},
+		{&disklog.ServedError{}, primary.Superseded, false},
+		{disklog.ErrDisk, primary.DiskFailed, false},
+		{disklog.ErrPoisoned, primary.DiskFailed, false},
+		{disklog.ErrCorrupt, primary.DiskFailed, false},
 	} {
 		reason := primary.ReasonOf(fmt.Errorf("wrapped: %w", c.err))
 		if degrades := storageTrouble(reason) != ""; reason != c.reason || degrades != c.degrades {
@@ -64,7 +65,7 @@ func TestDegradationGrows(t *testing.T) {
 	if err := (healthSource{peerNode: peerNode{n}}).CheckDisk(t.Context()); n.fatal() == nil {
 		t.Errorf("the check returned %v, want the node to stop", err)
 	}
-	if err := n.closeStore(n.fatal(), nil); !errors.Is(err, mvcc.ErrPoisoned) {
+	if err := n.closeStore(n.fatal(), nil); !errors.Is(err, disklog.ErrPoisoned) {
 		t.Error(err)
 	}
 }
@@ -75,11 +76,11 @@ func TestWhatIsDamage(t *testing.T) {
 		want bool
 	}{
 		{nil, false},
-		{mvcc.ErrDisk, false},
-		{mvcc.ErrPoisoned, false},
-		{mvcc.ErrCorrupt, true},
-		{fmt.Errorf("node: %w", mvcc.ErrCorrupt), true},
-		{errors.Join(mvcc.ErrCorrupt, mvcc.ErrDisk), false},
+		{disklog.ErrDisk, false},
+		{disklog.ErrPoisoned, false},
+		{disklog.ErrCorrupt, true},
+		{fmt.Errorf("node: %w", disklog.ErrCorrupt), true},
+		{errors.Join(disklog.ErrCorrupt, disklog.ErrDisk), false},
 	} {
 		if damaged(c.err) != c.want {
 			t.Errorf("%v: %t", c.err, !c.want)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/node/internal/health"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/node/resync"
@@ -111,7 +111,7 @@ func (w healthSource) CheckDisk(ctx context.Context) error {
 	if storeUnusable(err) { // the disk fault has made the store unusable
 		w.n.storeFailed(err)
 	}
-	if mvcc.IsFull(err) {
+	if disklog.IsFull(err) {
 		signal(w.n.diskFull)
 	}
 	return err

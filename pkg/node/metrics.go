@@ -8,7 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/node/internal/forward"
@@ -18,7 +19,8 @@ import (
 
 // meters holds the metrics of a node's components.
 type meters struct {
-	mvcc      *mvcc.Metrics
+	disk      *disklog.Metrics
+	keyspace  *keyspace.Metrics
 	watch     *watch.Metrics
 	objectLog *objectlog.Metrics
 	snapshot  *snapshot.Metrics
@@ -44,7 +46,7 @@ func newMeters(reg prometheus.Registerer) meters {
 		}),
 		peers:       newPeerMetrics(terms),
 		primaryRole: terms, replicaRole: follows, snapshots: newSnapshotGauges(terms),
-		mvcc: mvcc.NewMetrics(reg), watch: watch.NewMetrics(reg),
+		disk: disklog.NewMetrics(reg), keyspace: keyspace.NewMetrics(reg), watch: watch.NewMetrics(reg),
 		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: catchup.NewMetrics(reg),
 		scrub:   scrub.NewMetrics(reg, "netsy_bucket_", "the bucket"),
 		primary: primary.NewMetrics(terms), replication: replication.NewMetrics(terms, follows),

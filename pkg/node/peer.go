@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/internal/forward"
 	"github.com/netsy-io/netsy/pkg/node/internal/peerapi"
@@ -34,7 +34,7 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	}
 	p.n.endTermBelow(epoch) // end the term first, because the promise may block on the same faulty disk that caused the election
 	es, err := p.n.mvcc.Promise(ctx, epoch)
-	if higher, ok := errors.AsType[*mvcc.PromisedError](err); ok {
+	if higher, ok := errors.AsType[*disklog.PromisedError](err); ok {
 		return nil, fmt.Errorf("%w: epoch %d was requested, but %d is promised", peerapi.ErrPromised, epoch, higher.Promised)
 	}
 	if err != nil {

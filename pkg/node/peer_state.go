@@ -3,13 +3,13 @@ package node
 import (
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
 
 // nodeState describes the node to electors, to other nodes and to netsyctl.
-func (p peerNode) nodeState(es mvcc.ElectionState) *pb.NodeState {
+func (p peerNode) nodeState(es disklog.ElectionState) *pb.NodeState {
 	n := p.n
 	role, assessed := n.state.currentRole(), n.health.Assess()
 	ready, users := assessed.Ready, (*pb.Users)(nil)

@@ -5,6 +5,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node/internal/forward"
@@ -26,7 +27,7 @@ var _ etcdapi.Primary = (*remote)(nil)
 func (r *remote) over() bool { return r.following.Err() != nil }
 
 // Snapshot gets the Primary's read index, and waits until this node has reached it.
-func (r *remote) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
+func (r *remote) Snapshot(ctx context.Context) (*keyspace.Snapshot, error) {
 	index, err := r.ReadIndex(ctx)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/internal/forward"
@@ -105,7 +105,7 @@ func (n *Node) serveAsReplica(ctx context.Context, l leadership, address string)
 		}
 		pause := followRetry
 		switch {
-		case errors.Is(err, mvcc.ErrDisk):
+		case errors.Is(err, disklog.ErrDisk):
 			pause = diskRetry
 		case errors.Is(err, errNotLoaded):
 			pause = unloaded.Next()
@@ -175,7 +175,7 @@ func saysNotPrimary(err error) bool {
 
 // replicationFailed handles an error from following. It returns an error only if the node must stop.
 func (n *Node) replicationFailed(err error) error {
-	if _, ok := errors.AsType[*mvcc.TruncateError](err); ok {
+	if _, ok := errors.AsType[*disklog.TruncateError](err); ok {
 		// The Primary lacks records that this node knows to be committed. Continuing would hide the loss.
 		n.fail(fmt.Errorf("node: this copy and the Primary's contradict each other: %w", err))
 		return n.fatal()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
@@ -91,7 +91,7 @@ func (n *Node) Run(ctx context.Context) error {
 	err := g.Wait()
 	stopHealth()
 
-	if diskNeeded != nil && errors.Is(err, mvcc.ErrUnlinked) {
+	if diskNeeded != nil && errors.Is(err, disklog.ErrUnlinked) {
 		err = fmt.Errorf("%w; writes that only this node had may be lost: %v", err, diskNeeded)
 	}
 	// Callers treat nil and ErrRemoved as a clean stop, so replace both if the disk is still needed.

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -242,7 +243,7 @@ func (v *leaver) Leave(ctx context.Context, c registry.Cluster) (err error) {
 // promises that epoch first. Otherwise it could, after a restart, send acks to an earlier Primary
 // that still counts it as a voter.
 func (v *leaver) swap(ctx context.Context, from registry.Cluster, epoch record.Epoch, d registry.Durability) (registry.Cluster, error) {
-	if _, err := v.Store.Promise(ctx, epoch); err != nil && !errors.As(err, new(*mvcc.PromisedError)) {
+	if _, err := v.Store.Promise(ctx, epoch); err != nil && !errors.As(err, new(*disklog.PromisedError)) {
 		return registry.Cluster{}, fmt.Errorf("promising epoch %d: %w", epoch, err)
 	}
 	return v.Registry.SwapCluster(ctx, from, func(c *registry.Cluster) error {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 )
 
 // recallNodeID takes the node id from the data directory unless one is configured, because a recreated container keeps
@@ -14,7 +14,7 @@ func recallNodeID(ctx context.Context, p *config.Process) {
 	if !p.NodeIDFromHost {
 		return
 	}
-	if peeked, err := mvcc.Peek(ctx, p.DataDir); err == nil && peeked.NodeID != "" { // startup reports an unusable directory later
+	if peeked, err := disklog.Peek(ctx, p.DataDir); err == nil && peeked.NodeID != "" { // startup reports an unusable directory later
 		p.NodeID, p.NodeIDFromHost = peeked.NodeID, false
 	}
 }

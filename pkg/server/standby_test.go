@@ -22,7 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/standby"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -214,7 +214,7 @@ func TestVoterThatStandsByKeepsItsDisk(t *testing.T) {
 		incarnationOf := func(h *host) string {
 			l.says(b.settledRoster(), "is serving")
 			h.stop()
-			peeked, err := mvcc.Peek(l.Context(), c.dir)
+			peeked, err := disklog.Peek(l.Context(), c.dir)
 			l.must(err)
 			return peeked.Incarnation
 		}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -122,7 +123,7 @@ func playDamaged(t *testing.T, r *run) {
 	must(t, s.MarkCorrupt(errors.New(markedStore)))
 	r.reached(markedStore)
 	must(t, s.Close())
-	_, err := mvcc.SetAside(s.Dir())
+	_, err := disklog.SetAside(s.Dir())
 	must(t, err)
 	r.reached(emptyStore)
 	s = newReplica(t, r)
@@ -212,9 +213,9 @@ const (
 )
 
 func lookAtStore(t *testing.T, dir string, report func(string)) error {
-	peeked, peekErr := mvcc.Peek(t.Context(), filepath.Join(dir, "data"))
+	peeked, peekErr := disklog.Peek(t.Context(), filepath.Join(dir, "data"))
 	s, err := openStore(t, dir)
-	if errors.Is(err, mvcc.ErrCorrupt) && strings.Contains(err.Error(), markedStore) {
+	if errors.Is(err, disklog.ErrCorrupt) && strings.Contains(err.Error(), markedStore) {
 		report(markedStore)
 		return nil
 	}
@@ -234,7 +235,7 @@ func lookAtStore(t *testing.T, dir string, report func(string)) error {
 
 // describeStore summarizes the state that a node must keep durable.
 func describeStore(ctx context.Context, s *mvcc.Store) (string, error) {
-	if s.ElectionState() == (mvcc.ElectionState{}) {
+	if s.ElectionState() == (disklog.ElectionState{}) {
 		return emptyStore, nil
 	}
 	w, err := s.NewWorking(ctx)
@@ -261,7 +262,7 @@ func describeStore(ctx context.Context, s *mvcc.Store) (string, error) {
 }
 
 func orphanIsSetAside(dir string) (found bool, _ error) {
-	paths, _ := filepath.Glob(filepath.Join(dir, mvcc.SetAsideDir, "*.netsy"))
+	paths, _ := filepath.Glob(filepath.Join(dir, disklog.SetAsideDir, "*.netsy"))
 	for _, path := range paths {
 		b, err := os.ReadFile(path)
 		if err != nil {

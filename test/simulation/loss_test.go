@@ -15,7 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/ctl/recovery"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -39,7 +39,7 @@ func TestAcceptedLosses(t *testing.T) {
 			l.checkContinues(survivor)
 			l.startAll()
 			l.checkContinues(l.w.nodes...)
-			if files, _ := filepath.Glob(filepath.Join(old.dir, mvcc.SetAsideDir, "*.netsy")); len(files) != 1 {
+			if files, _ := filepath.Glob(filepath.Join(old.dir, disklog.SetAsideDir, "*.netsy")); len(files) != 1 {
 				l.t.Errorf("%s has set aside %q", old.name, files)
 			}
 		},

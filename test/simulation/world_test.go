@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/history/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node/resync"
@@ -139,7 +140,7 @@ func (w *world) exited(name string, err error) {
 	if errors.Is(err, resync.ErrDifferent) && w.swarm.Damage {
 		return
 	}
-	if w.swarm.Group || err == nil || errors.Is(err, mvcc.ErrCorrupt) || errors.Is(err, mvcc.ErrPoisoned) || registry.Permanent(err) {
+	if w.swarm.Group || err == nil || errors.Is(err, disklog.ErrCorrupt) || errors.Is(err, disklog.ErrPoisoned) || registry.Permanent(err) {
 		_ = w.fail("%s ended by itself: %v", name, err)
 	}
 }

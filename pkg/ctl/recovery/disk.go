@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -46,7 +46,7 @@ func ReadNode(ctx context.Context, client peerpb.PeerClient, to snapshot.Sink) (
 
 // ReadDir passes the records in a node's data directory to a sink. It reads a private copy in the directory temp.
 func ReadDir(ctx context.Context, dir, temp string, to snapshot.Sink) (Disk, error) {
-	s, err := mvcc.Salvage(ctx, dir, temp)
+	s, err := disklog.Salvage(ctx, dir, temp)
 	if err != nil {
 		return Disk{}, err
 	}

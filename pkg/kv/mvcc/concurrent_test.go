@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -40,7 +41,7 @@ func computedKey(k int64) []byte { return fmt.Appendf(nil, "k%02d", k) }
 // Ranges and events are complete and correct at every revision while the history is appended to, compacted and purged,
 // whether or not the values are cached.
 func TestReadersWhileWritingAndCompacting(t *testing.T) {
-	for name, valueCache := range map[string]int64{"in memory": 0, "some in memory": 4 * cachedOverhead, "none in memory": noValues} {
+	for name, valueCache := range map[string]int64{"in memory": 0, "some in memory": fewValues, "none in memory": noValues} {
 		t.Run(name, func(t *testing.T) { readersWhileWritingAndCompacting(t, valueCache) })
 	}
 }
@@ -75,7 +76,7 @@ func until(ctx context.Context, once func() error) error {
 }
 
 func (h *computed) write() error {
-	for h.w.Revision() < h.end || h.state.Load().purged == 0 {
+	for h.w.Revision() < h.end || h.Purged() == 0 {
 		var batch []record.Record
 		for range 1 + rand.IntN(20) {
 			ch, err := h.change(int64(h.w.Revision()) + 1)
@@ -95,7 +96,7 @@ func (h *computed) write() error {
 	return nil
 }
 
-func (h *computed) change(rev int64) (ch *Change, err error) {
+func (h *computed) change(rev int64) (ch *keyspace.Change, err error) {
 	key := computedKey(rev % ring)
 	if h.deleted(rev) {
 		_, ch, err = h.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: key}, h.stamp)

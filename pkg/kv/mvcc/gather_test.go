@@ -56,14 +56,9 @@ func contents(t *testing.T, s *Store) (all []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.tree.Scan(func(it *item) bool {
-		kv, err := w.value(it)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, fmt.Sprintf("%d %v", it.pos, kv))
-		return true
-	})
+	for _, kv := range stateOf(t, s, w.Snapshot()) {
+		all = append(all, kv.String())
+	}
 	return append(all, fmt.Sprint(w.Revision()))
 }
 
@@ -75,17 +70,17 @@ func TestGatheredState(t *testing.T) {
 		n := record.Revision(2 + rng.IntN(60))
 		purged := record.Revision(rng.Int64N(int64(n)))
 		o := options(t.TempDir())
-		o.ValueCache = []int64{0, 4 * cachedOverhead}[seed%2]
+		o.ValueCache = []int64{0, fewValues}[seed%2]
 		s := open(t, o)
 		recs := randomSnapshot(rng, n, purged)
 		if err := loadAll(t, s, recs, record.Pos{Epoch: 1, Revision: n}, purged); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if s.loaded.Load() == nil {
+		if s.prepared.Load() == nil {
 			t.Fatal("nothing was gathered")
 		}
 		got := contents(t, s)
-		s.loaded.Store(nil)
+		s.prepared.Store(nil)
 		if want := contents(t, s); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Fatalf("seed %d: %v\nthe file has %v", seed, got, want)
 		}
@@ -114,7 +109,7 @@ func TestGatheredStateIsOver(t *testing.T) {
 	if err := s.Publish(w.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
-	if s.loaded.Load() != nil {
+	if s.prepared.Load() != nil {
 		t.Fatal("kept for nobody")
 	}
 }

@@ -1,173 +1,115 @@
 package mvcc
 
 import (
-	"errors"
 	"fmt"
+	"maps"
+	"strings"
 	"testing"
 
-	dto "github.com/prometheus/client_model/go"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc/internal/block"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// historyReads returns how many reads at a past revision found no state in memory.
-func (b *begun) historyReads(t *testing.T) uint64 {
-	var m dto.Metric
-	testutil.Must(t, b.metrics.oldRangeSeconds.Write(&m))
-	return m.Histogram.GetSampleCount()
-}
-
-// rewritten returns a store whose keys k000 to k199 were written in one revision, which it also returns, and then again.
-func rewritten(t *testing.T) (b *begun, old int64) {
-	b = begin(t)
-	old = b.rewrite(t, "old")
-	b.rewrite(t, "new")
-	return b, old
-}
-
-// rewrite writes the keys k000 to k199 in one revision, and returns it.
-func (b *begun) rewrite(t *testing.T, value string) int64 {
-	txn := &etcdserverpb.TxnRequest{}
-	for i := range 200 {
-		put := &etcdserverpb.PutRequest{Key: fmt.Appendf(nil, "k%03d", i), Value: []byte(value)}
-		txn.Success = append(txn.Success, &etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestPut{RequestPut: put}})
-	}
-	_, ch, err := writeTxn(b.w, txn, b.stamp)
-	testutil.Must(t, err)
-	b.commit(t, ch.Records...)
-	return int64(b.w.Revision())
-}
-
-func TestPagesOfAPastRevisionScanOnce(t *testing.T) {
-	b, old := rewritten(t)
-	for i := 0; i < 200; i += 20 {
-		page := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: fmt.Appendf(nil, "k%03d", i), RangeEnd: []byte("l"), Limit: 20, Revision: old})
-		testutil.Equal(t, "the page", fmt.Sprintf("%d %d %s", page.Count, len(page.Kvs), page.Kvs[19].Value), fmt.Sprint(200-i, " 20 old"))
-	}
-	testutil.Equal(t, "the reads of the history", b.historyReads(t), 1)
-}
-
-// A pinned state can be as large as the current one, so a read that has no next page leaves none behind.
-func TestWholeAnswersOfAPastRevisionPinNothing(t *testing.T) {
-	b, old := rewritten(t)
-	for range 2 {
-		testutil.Equal(t, "an absent key", b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k-"), Revision: old}).Count, 0)
-		testutil.Equal(t, "the count", b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Revision: old, CountOnly: true}).Count, 200)
-		list := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Revision: old})
-		testutil.Equal(t, "the value", string(list.Kvs[0].Value), "old")
-	}
-	testutil.Equal(t, "the pins", b.pins.added.Load(), 0)
-}
-
-func TestPastValuesStayOutOfTheCache(t *testing.T) {
-	b, old := rewritten(t)
-	_, deletion, err := b.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte("k000")}, b.stamp)
-	testutil.Must(t, err)
-	b.commit(t, deletion.Records...)
-	before := b.values.cache.bytes
-	for _, when := range []string{"from the history", "from a pinned state"} {
-		for _, key := range []string{"k000", "k100"} {
-			testutil.Equal(t, key+" "+when, string(b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key), Revision: old}).Kvs[0].Value), "old")
-		}
-		testutil.Equal(t, "the cached bytes after reads "+when, b.values.cache.bytes, before)
-		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1, Revision: old})
-	}
-}
-
-// The damaged end of the history shows how far a read scans.
-func TestPastKeyIsScannedOnlyToItsFirstChange(t *testing.T) {
+func TestReservedKeysInSQL(t *testing.T) {
 	b := begin(t)
-	b.put(t, "deleted", "v")
-	old := int64(b.w.Revision())
-	b.put(t, "created", "v")
-	_, deletion, err := b.w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte("deleted")}, b.stamp)
-	testutil.Must(t, err)
-	b.commit(t, deletion.Records...)
-	b.putKeys(t, 0, 5000, 1)
-	testutil.Must(t, b.fold())
-	b.tamper(t, "UPDATE key_blocks SET checksum = checksum + 1 WHERE id = (SELECT max(id) FROM key_blocks)")
-
-	for key, want := range map[string]int64{"created": 0, "deleted": 1} {
-		testutil.Equal(t, "the count of "+key, b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key), Revision: old}).Count, want)
+	keys := []string{"_nets", "_netsy", "_netsy\x00", "_netsy.", "_netsy/", "_netsy/a", "_netsy/\xff", "_netsy0", "_netsz", "a"}
+	var recs []record.Record
+	for i, k := range keys {
+		recs = append(recs, record.Record{Revision: record.Revision(2 + i), Epoch: 1, Key: []byte(k), Version: 1})
 	}
-	if _, err := b.Range(ctx, b.Snapshot(), &etcdserverpb.RangeRequest{Key: []byte("never"), Revision: old}); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("a scan to the end returned %v, want %v", err, ErrCorrupt)
+	recs = append(recs, record.Record{Revision: recs[len(recs)-1].Revision + 1, Epoch: 1, Key: []byte("last"), Version: 1})
+	for i := range recs {
+		b.apply(t, &recs[i])
 	}
-}
-
-func TestPinnedPastStatesAreNoLargerThanTheStore(t *testing.T) {
-	for name, c := range map[string]struct {
-		end  string
-		kept int
-	}{
-		"all 200 keys": {"l", 1},
-		"a quarter":    {"k050", 4},
-		"a few":        {"k010", maxPins - 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b := begin(t)
-			var revisions []record.Revision
-			for range maxPins {
-				revisions = append(revisions, record.Revision(b.rewrite(t, "v")))
-			}
-			present := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1}).Header.Revision
-			b.rewrite(t, "v")
-			revisions = revisions[:len(revisions)-1] // the last is that of the list above
-			for _, rev := range revisions {
-				b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k"), RangeEnd: []byte(c.end), Limit: 1, Revision: int64(rev)})
-			}
-			for i, rev := range revisions {
-				pinned := b.pins.at(rev, newKeyRange([]byte("k"), []byte(c.end))) != nil
-				testutil.Equal(t, fmt.Sprint("revision ", rev, " is pinned"), pinned, i >= len(revisions)-c.kept)
-			}
-			testutil.Equal(t, "the list that began in the present is pinned", b.pins.at(record.Revision(present), everything) != nil, true)
-		})
+	b.commit(t, recs...)
+	resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: int64(b.Tail().Revision - 1)})
+	var got, want []string
+	for _, kv := range resp.Kvs {
+		got = append(got, string(kv.Key))
 	}
-}
-
-// The index of a large revision outlives that revision if a new Primary replaces it.
-func TestOutdatedIndexOfALargeRevision(t *testing.T) {
-	s := copyOf(t, term(1, 1, 1))
-	for shift := range 2 {
-		recs := make([]record.Record, 200)
-		for i := range recs {
-			recs[i] = record.Record{Revision: 2, Sub: int32(i), Epoch: 1, Key: fmt.Append(nil, i+shift), Created: true, CreateRevision: 2, Version: 1}
+	for _, k := range keys {
+		if !record.IsReserved([]byte(k)) {
+			want = append(want, k)
 		}
-		noErrors(t, s.TruncateAfter(ctx, 1), s.appendFolded(recs))
-		noErrors(t, s.readOld(ctx, 1, func(r *block.Reader) error {
-			for key := range 201 {
-				key = (key + 100) % 201 // the first has an outdated hint
-				e, err := r.EntryAt(2, fmt.Append(nil, key), &s.largeRevisions)
-				sub := key - shift
-				if there := sub >= 0 && sub < 200; err != nil || (e != nil) != there || (there && int(e.Pos.Sub()) != sub) {
-					t.Errorf("key %d, shifted by %d: %+v, %v", key, shift, e, err)
-				}
-			}
-			return nil
-		}))
-	}
-}
-
-func TestKeyRangeCovers(t *testing.T) {
-	keys := []string{"a", "a\x00", "b", "c", "d"}
-	var ranges []keyRange
-	for i, key := range keys[:4] {
-		for _, end := range append([]string{"", "\x00"}, keys[i+1:]...) {
-			ranges = append(ranges, newKeyRange([]byte(key), []byte(end)))
+		at := &etcdserverpb.RangeRequest{Key: []byte(k), Revision: int64(b.Tail().Revision - 1)}
+		if resp := b.rangeReq(t, at); (resp.Count == 0) != record.IsReserved([]byte(k)) {
+			t.Errorf("get %q: %v", k, resp)
 		}
 	}
-	for _, r := range ranges {
-		for _, other := range ranges {
-			want := true
-			for _, key := range keys {
-				for _, k := range [][]byte{[]byte(key), []byte(key + "z")} {
-					want = want && (r.contains(k) || !other.contains(k))
+	if strings.Join(got, " ") != strings.Join(want, " ") {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+// TestEveryOldState covers everything that can happen to a key between two revisions. It reads each revision by key, by
+// range, in pages and as a count.
+func TestEveryOldState(t *testing.T) {
+	b := begin(t)
+	want := map[record.Revision]map[string]string{1: {}}
+	state := map[string]string{}
+	step := func(ch *keyspace.Change, key, value string) {
+		if value == "" {
+			delete(state, key)
+		} else {
+			state[key] = value
+		}
+		at := map[string]string{}
+		maps.Copy(at, state)
+		want[ch.Records[0].Revision] = at
+	}
+	put := func(key string) {
+		value := fmt.Sprint(b.w.Revision() + 1)
+		step(b.put(t, key, value), key, value)
+	}
+	del := func(key string) { step(b.del(t, key), key, "") }
+	put("always")
+	put("b")
+	put("gone")
+	put("b")
+	del("gone")
+	put("again")
+	del("again")
+	put("again") // recreated
+	put("again")
+	b.term(t, 2)
+	want[b.w.Revision()] = want[b.w.Revision()-1]
+	put("new")
+	del("b")
+	put("zero")
+	del("zero")
+	for rev, keys := range want {
+		for _, key := range []string{"always", "b", "gone", "again", "new", "zero", "never", record.EpochStartKey} {
+			resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key), Revision: int64(rev)})
+			if value, there := keys[key]; there != (resp.Count == 1) || there && string(resp.Kvs[0].Value) != value {
+				t.Errorf("%s at %d: %v, want %q", key, rev, resp.Kvs, value)
+			}
+		}
+		for limit := range int64(8) {
+			resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: int64(rev), Limit: limit})
+			for i, kv := range resp.Kvs {
+				if keys[string(kv.Key)] != string(kv.Value) || i > 0 && string(kv.Key) <= string(resp.Kvs[i-1].Key) {
+					t.Errorf("at %d: %v", rev, resp.Kvs)
 				}
 			}
-			testutil.Equal(t, fmt.Sprintf("whether %q covers %q", [][]byte{r.key, r.end}, [][]byte{other.key, other.end}), r.covers(other), want)
+			n := int64(len(keys))
+			if limit > 0 {
+				n = min(n, limit)
+			}
+			if int64(len(resp.Kvs)) != n || resp.Count != int64(len(keys)) || resp.More != (n < resp.Count) {
+				t.Errorf("limit %d at %d: %d of %d keys, want %d of %d", limit, rev, len(resp.Kvs), resp.Count, n, len(keys))
+			}
+		}
+		resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("b"), RangeEnd: []byte("h"), Revision: int64(rev), CountOnly: true})
+		n := int64(0)
+		for _, k := range []string{"b", "gone"} {
+			if keys[k] != "" {
+				n++
+			}
+		}
+		if resp.Count != n || resp.Kvs != nil {
+			t.Errorf("count of b..h at %d: %d, want %d", rev, resp.Count, n)
 		}
 	}
 }

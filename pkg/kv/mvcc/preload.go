@@ -14,12 +14,12 @@ type preloading struct {
 // calls it once, after Open. NewWorking then only has to apply the last few records, even if an election makes the node
 // call it again.
 func (s *Store) Preload() {
-	st := s.state.Load()
-	rev := min(max(st.logged.pos.Revision, st.compact), st.tail.Revision)
+	_, logged, _ := s.Logged()
+	rev := min(max(logged.Revision, s.CompactRevision()), s.Tail().Revision)
 	if rev == 0 {
 		return
 	}
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(context.Background())
 	p := &preloading{cancel: cancel, done: make(chan struct{})}
 	s.preloading.Store(p)
 	go func() {
@@ -30,8 +30,8 @@ func (s *Store) Preload() {
 		if err != nil {
 			return
 		}
-		if w, err := s.workingFrom(ctx, s.Snapshot(), rev); err == nil {
-			s.loaded.Store(&loadedState{Snapshot{tree: w.tree, rev: w.rev, auth: w.auth, ages: w.ages}, end})
+		if w, err := s.WorkingFrom(ctx, s.Snapshot(), rev); err == nil {
+			s.prepared.Store(&preparedState{w.Snapshot(), end})
 		}
 	}()
 }
@@ -55,6 +55,6 @@ func (s *Store) dropPreload() {
 	if p := s.preloading.Swap(nil); p != nil {
 		p.cancel()
 		<-p.done
-		s.loaded.Store(nil)
+		s.prepared.Store(nil)
 	}
 }

@@ -1,21 +1,116 @@
 package mvcc
 
 import (
+	"context"
 	"errors"
-	"os"
-	"path/filepath"
-	"sync"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc/internal/sqlfile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
+
+func TestPublishRefusesWhatIsNotStoredOrOlder(t *testing.T) {
+	b := begin(t)
+	old := b.Snapshot()
+	b.put(t, "a", "1")
+	if err := b.Publish(old); !errors.Is(err, disklog.ErrRevisionBack) {
+		t.Fatal(err)
+	}
+	if _, _, err := b.w.Put(&etcdserverpb.PutRequest{Key: []byte("a")}, b.stamp); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Publish(b.w.Snapshot()); !errors.Is(err, disklog.ErrNotStored) {
+		t.Fatal(err)
+	}
+	var te *disklog.TruncateError
+	if err := b.TruncateAfter(t.Context(), 1); !errors.As(err, &te) || te.What != "published" {
+		t.Fatal(err)
+	}
+}
+
+// Each waiter wakes when its revision is published or its context is done.
+func TestAwaitPublished(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		s := copyOf(t, term(1, 1, 9))
+		if err := s.AwaitPublished(t.Context(), 0, nil); err != nil {
+			t.Fatal(err)
+		}
+		woken := make([]chan error, 10)
+		for rev := range woken {
+			woken[rev] = make(chan error, 1)
+			go func() { woken[rev] <- s.AwaitPublished(t.Context(), record.Revision(rev), nil) }()
+		}
+		for _, published := range []record.Revision{3, 4, 9} {
+			publishAt(t, s, published)
+			synctest.Wait()
+			for rev := range woken {
+				if got := len(woken[rev]) == 1; got != (record.Revision(rev) <= published) {
+					t.Errorf("published %d: revision %d is awaited: %v", published, rev, !got)
+				}
+			}
+		}
+		for rev := range woken {
+			if err := <-woken[rev]; err != nil {
+				t.Error(err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.AwaitPublished(ctx, 10, nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if err := s.AwaitPublished(t.Context(), 10, ctx.Done()); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAwaitCompacted(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		s := copyOf(t, term(1, 1, 9))
+		publishAt(t, s, 9)
+		woken := make([]chan error, 8)
+		for rev := range woken {
+			woken[rev] = make(chan error, 1)
+			go func() { woken[rev] <- s.AwaitCompacted(t.Context(), record.Revision(rev), nil) }()
+		}
+		for _, compacted := range []record.Revision{3, 4, 7} {
+			if err := s.Compact(t.Context(), compacted); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			for rev := range woken {
+				if got := len(woken[rev]) == 1; got != (record.Revision(rev) <= compacted) {
+					t.Errorf("compacted to %d: revision %d is awaited: %v", compacted, rev, !got)
+				}
+			}
+		}
+		for rev := range woken {
+			if err := <-woken[rev]; err != nil {
+				t.Error(err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.AwaitCompacted(ctx, 8, nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
 
 func TestStoreKeepsWhatWasAppended(t *testing.T) {
 	b := begin(t)
@@ -47,169 +142,46 @@ func TestStoreKeepsWhatWasAppended(t *testing.T) {
 	}
 }
 
-func TestIdentityIsKeptAndChecked(t *testing.T) {
-	dir := t.TempDir()
-	s := openDir(t, dir)
-	first := s.Incarnation()
-	if len(first) != 32 || s.StartCount() != 1 {
-		t.Fatalf("incarnation %q, start %d", first, s.StartCount())
+// A list that reads values from disk allocates little more than their size.
+func TestListsAllocateLittleMoreThanTheirValues(t *testing.T) {
+	const keys, size = 1000, 2048
+	p := beginBounded(t, noValues)
+	p.putMany(t, keys, size)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	listed := stateOf(t, p.Store, p.Snapshot())
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / keys; len(listed) != keys || each < size || each > size*3/2 {
+		t.Errorf("%d values, and %d bytes allocated for each", len(listed), each)
 	}
-	s = reopen(t, s, dir)
-	if s.Incarnation() != first || s.StartCount() != 2 {
-		t.Fatalf("incarnation %q, start %d after reopening", s.Incarnation(), s.StartCount())
-	}
-	if _, err := Open(t.Context(), options(dir)); !errors.Is(err, ErrLocked) {
-		t.Fatalf("second opener: %v", err)
-	}
-	s.Close()
-	if _, err := os.Stat(filepath.Join(dir, dbName+"-wal")); !errors.Is(err, os.ErrNotExist) {
-		t.Fatalf("the WAL was not folded in by Close: %v", err)
-	}
-	for field, change := range map[string]func(*Options){
-		"cluster_id": func(o *Options) { o.ClusterID = "other" }, "node_id": func(o *Options) { o.NodeID = "other" },
+}
+
+// The state of a paginated list stays in memory until clients may no longer read it.
+func TestCompactedStatesAreFreed(t *testing.T) {
+	for name, compact := range map[string]func(*begun) error{
+		"a compaction": func(b *begun) error { return b.Compact(ctx, b.Tail().Revision) },
+		"a load":       func(b *begun) error { return loadAll(t, b.Store, aSnapshot(), aSnapshotEnd, 9) },
 	} {
-		o := options(dir)
-		change(&o)
-		_, err := Open(t.Context(), o)
-		var ie *IdentityError
-		if !errors.As(err, &ie) || ie.Field != field || ie.Given != "other" {
-			t.Errorf("%s: %v", field, err)
-		}
-	}
-	s = openDir(t, dir)
-	if s.StartCount() != 3 {
-		t.Fatalf("refused starts were counted: %d", s.StartCount())
-	}
-	if other := openDir(t, t.TempDir()); other.Incarnation() == first {
-		t.Fatal("two files share an incarnation")
+		b := begin(t)
+		b.put(t, "a", "old")
+		b.put(t, "b", "old")
+		pinned := weak.Make(b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: 1}).Kvs[0])
+		b.put(t, "a", "new")
+		runtime.GC()
+		testutil.Equal(t, "whether the old value is kept before "+name, pinned.Value() != nil, true)
+		testutil.Must(t, compact(b))
+		runtime.GC()
+		testutil.Equal(t, "whether it is kept after "+name, pinned.Value() != nil, false)
+		runtime.KeepAlive(b)
 	}
 }
 
-// A new incarnation keeps the directory's records and promises.
-func TestNewIncarnation(t *testing.T) {
-	dir := t.TempDir()
-	s := openDir(t, dir)
-	first := s.Incarnation()
-	if _, err := s.Serve(t.Context(), 3); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Append(t.Context(), []record.Record{record.EpochStart(1, 3, "n1", record.KeyState{}, testNow)}); err != nil {
-		t.Fatal(err)
-	}
-	want := s.ElectionState()
-	s = reopen(t, s, dir)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	o := options(dir)
-	o.NewIncarnation = true
-	s, err := Open(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	second := s.Incarnation()
-	if len(second) != 32 || second == first || s.StartCount() != 1 || s.ElectionState() != want {
-		t.Errorf("incarnation %q after %q, start %d, %+v", second, first, s.StartCount(), s.ElectionState())
-	}
-	s = reopen(t, s, dir)
-	if s.Incarnation() != second || s.StartCount() != 2 {
-		t.Errorf("incarnation %q after %q, start %d: it isn't durable", s.Incarnation(), second, s.StartCount())
-	}
-}
-
-func TestLoggedIsStoredWithTheNextWriteAndAtClose(t *testing.T) {
-	dir := t.TempDir()
-	s := openDir(t, dir)
-	if _, _, ok := s.Logged(); ok {
-		t.Fatal("an empty store knows a logged position")
-	}
-	if _, err := s.Serve(t.Context(), 1); err != nil {
-		t.Fatal(err)
-	}
-	for rev := record.Revision(1); rev <= 3; rev++ {
-		if err := s.Append(t.Context(), []record.Record{{Revision: rev, Epoch: 1, Key: []byte("k")}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s.SetLogged(2, record.Pos{Epoch: 1, Revision: 3})
-	s.SetLogged(1, record.Pos{Epoch: 1, Revision: 2}) // older: ignored
-	s = reopen(t, s, dir)
-	if first, pos, ok := s.Logged(); !ok || first != 2 || pos != (record.Pos{Epoch: 1, Revision: 3}) {
-		t.Fatal(first, pos, ok)
-	}
-	if err := s.TruncateAfter(t.Context(), 1); err != nil {
-		t.Fatal(err)
-	}
-	if s.state.Load().logged != (loggedPos{}) {
-		t.Fatal("a truncated position is still stored as logged: a crash would bring it back")
-	}
-	if first, pos, ok := s.Logged(); ok {
-		t.Fatalf("%d, %v is known to be logged but was truncated", first, pos)
-	}
-	if got := s.Tail(); got != (record.Pos{Epoch: 1, Revision: 1}) {
-		t.Fatal(got)
-	}
-	s = reopen(t, s, dir)
-	if _, _, ok := s.Logged(); ok {
-		t.Fatal("forgotten position came back")
-	}
-}
-
-// The WAL of a deleted database is not applied to its replacement.
-func TestStaleWALIsNotReplayed(t *testing.T) {
-	dir := t.TempDir()
-	s := openDir(t, dir)
-	path := filepath.Join(dir, dbName)
-	wal, err := os.ReadFile(path + "-wal")
-	if err != nil || len(wal) == 0 {
-		t.Fatal(len(wal), err)
-	}
-	first := s.Incarnation()
-	s.Close()
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
-	write(t, path+"-wal", wal)
-	if s = openDir(t, dir); s.Incarnation() == first {
-		t.Fatal("the old WAL was replayed into a new file")
-	}
-}
-
-func TestClosedStoreRefusesWrites(t *testing.T) {
-	s := openDir(t, t.TempDir())
-	s.Close()
-	if err := s.Append(t.Context(), []record.Record{{Revision: 1, Epoch: 1}}); !errors.Is(err, ErrClosed) {
-		t.Fatal(err)
-	}
-	if _, err := s.Promise(t.Context(), 1); !errors.Is(err, ErrClosed) {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// The last connection to close deletes the WAL by its name. After Close, that name may belong to the next store.
-func TestNoConnectionOutlivesClose(t *testing.T) {
-	for _, reads := range []int{1, 2, readers + 1} {
-		testutil.Bubble(t, func(t *testing.T) {
-			b := begin(t)
-			b.put(t, "/a", "1")
-			var reading sync.WaitGroup
-			defer reading.Wait()
-			for i := range reads {
-				reading.Go(func() {
-					_ = b.read(ctx, "test", func(tx sqlfile.Querier) error {
-						defer time.Sleep(time.Duration(i+1) * time.Second)
-						return checkTree(ctx, tx)
-					})
-				})
-			}
-			synctest.Wait()
-			noErrors(t, b.Close())
-			if _, err := os.Stat(filepath.Join(b.dir, walName)); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("%d reads: the WAL is still in use: %v", reads, err)
-			}
-		})
-	}
+func TestPublishedRevisionIsKnownAfterARestart(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		s := copyOf(t, term(1, 1, 9))
+		go s.NoteCommitted(t.Context())
+		publishAt(t, s, 6)
+		time.Sleep(time.Second)
+		testutil.Equal(t, "the committed revision", reopen(t, s, s.Dir()).KnownCommitted(), 6)
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -151,7 +152,7 @@ func write(t testing.TB, st *mvcc.Store, last record.Revision) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stamp := mvcc.Stamp{Epoch: 1, LeaderID: "n"}
+	stamp := keyspace.Stamp{Epoch: 1, LeaderID: "n"}
 	if _, err := st.Serve(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +162,7 @@ func write(t testing.TB, st *mvcc.Store, last record.Revision) {
 	}
 	recs := []record.Record{seal}
 	for w.Revision() < last {
-		var ch *mvcc.Change
+		var ch *keyspace.Change
 		c := changes[int(w.Revision()-1)%len(changes)]
 		if key := []byte{c | 0x20}; c == key[0] {
 			_, ch, err = w.Put(&pb.PutRequest{Key: key, Value: fmt.Append(nil, w.Revision())}, stamp)

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -48,10 +49,10 @@ func (c *cache) isOpen() bool { return c.store != nil }
 // The directory must have been admitted to the bucket, or be open for the same FollowedLog.
 func (c *cache) update(ctx context.Context, from objectstore.Store, doc registry.Cutover) (record.Revision, error) {
 	end, err := c.tryUpdate(ctx, from, doc)
-	if errors.Is(err, mvcc.ErrCorrupt) {
+	if errors.Is(err, disklog.ErrCorrupt) {
 		return 0, errors.Join(err, c.discard(ctx, "its database is damaged"))
 	}
-	if errors.Is(err, mvcc.ErrDisk) { // the store may take no further write until it is opened again
+	if errors.Is(err, disklog.ErrDisk) { // the store may take no further write until it is opened again
 		return 0, errors.Join(err, c.close())
 	}
 	return end, err

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -213,7 +213,7 @@ func TestJoinedDiskIsNeverDeleted(t *testing.T) {
 			f.restart()
 			f.bucket.Remove(objectlog.ChunkKey(2))
 			testutil.Must(f, f.cache.DropStaleCache(f.Context(), f.network, f.doc))
-			if err := f.cache.remove(f.Context(), "it was a cache a moment ago"); err == nil || !mvcc.Exists(f.cache.Dir) {
+			if err := f.cache.remove(f.Context(), "it was a cache a moment ago"); err == nil || !disklog.Exists(f.cache.Dir) {
 				f.Errorf("a disk that has joined %s is deleted, with the error %v", how, err)
 			}
 		})

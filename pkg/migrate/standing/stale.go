@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -58,8 +58,8 @@ func (d Disk) keepIfCurrent(ctx context.Context, store objectstore.Store, doc re
 
 // peekCache returns a zero StandbyLineage unless the directory is a cache. An unreadable directory
 // is not known to be one, and mvcc.Open reports why.
-func (d Disk) peekCache(ctx context.Context) (mvcc.Peeked, registry.StandbyLineage) {
-	peeked, err := mvcc.Peek(ctx, d.Dir)
+func (d Disk) peekCache(ctx context.Context) (disklog.Peeked, registry.StandbyLineage) {
+	peeked, err := disklog.Peek(ctx, d.Dir)
 	if err != nil {
 		return peeked, registry.StandbyLineage{}
 	}
@@ -90,7 +90,7 @@ func (d Disk) remove(ctx context.Context, why string) error {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%s can't be used, because %s: move it away", d.Dir, why))
 	}
 	d.Logger.Info("deleting the copy of etcd in the data directory, to load it again", "event", logevent.CutoverAwaited, "reason", why)
-	return mvcc.Remove(d.Dir)
+	return disklog.Remove(d.Dir)
 }
 
 func loadedChunk(c objectlog.ChunkInfo) registry.LoadedFile {

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -51,7 +52,7 @@ func TestAStoreThatFailsEndsTheRead(t *testing.T) {
 	w.must(w.local.Close())
 	l := &loader{Config: w.config()}
 	l.Logger = hclog.NewNullLogger()
-	if _, _, err := l.readLog(t.Context(), 0); !errors.Is(err, mvcc.ErrClosed) {
+	if _, _, err := l.readLog(t.Context(), 0); !errors.Is(err, disklog.ErrClosed) {
 		t.Errorf("got %v, want the store's error", err)
 	}
 }
@@ -61,7 +62,7 @@ func TestSmallChunksShareATransaction(t *testing.T) {
 	w.write(1, slices.Repeat([]int{1}, 100)...)
 	cfg := w.config()
 	reg := prometheus.NewRegistry()
-	st, err := mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "c", NodeID: "n", Logger: hclog.NewNullLogger(), Metrics: mvcc.NewMetrics(reg)})
+	st, err := mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "c", NodeID: "n", Logger: hclog.NewNullLogger(), Metrics: disklog.NewMetrics(reg)})
 	w.must(err)
 	defer st.Close()
 	cfg.Store = st

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,7 +30,7 @@ func (l *loader) load(ctx context.Context, rev record.Revision) error {
 	began := time.Now()
 	n, err := l.copySnapshot(ctx, rev)
 	switch {
-	case objectlog.Corrupt(err), errors.As(err, new(*mvcc.LoadError)), errors.As(err, new(*mvcc.OrderError)):
+	case objectlog.Corrupt(err), errors.As(err, new(*disklog.LoadError)), errors.As(err, new(*disklog.OrderError)):
 		l.markDamaged(rev, err)
 		return fmt.Errorf("%w: revision %d: %w", errSnapshotDamaged, rev, err)
 	case objectlog.Inaccessible(err):

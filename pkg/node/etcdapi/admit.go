@@ -14,7 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // admit authorizes a call, and returns the context for its handler.
@@ -126,7 +126,9 @@ func (s *Server) allowedByLatest(ctx context.Context, c *auth.Caller, may func(a
 	return may(accessTo(sn, c))
 }
 
-func accessTo(sn *mvcc.Snapshot, c *auth.Caller) auth.Access { return sn.Auth().Access(c, time.Now()) }
+func accessTo(sn *keyspace.Snapshot, c *auth.Caller) auth.Access {
+	return sn.Auth().Access(c, time.Now())
+}
 
 func identified(a auth.Access) error {
 	if err := a.Some(); errors.Is(err, auth.ErrOff) {
@@ -137,13 +139,13 @@ func identified(a auth.Access) error {
 
 // reader returns a function that checks whether the caller of ctx may read a range in a state. The function repeats the
 // check only if users or roles have changed since its last call.
-func (s *Server) reader(ctx context.Context, key, end []byte) func(*mvcc.Snapshot) error {
+func (s *Server) reader(ctx context.Context, key, end []byte) func(*keyspace.Snapshot) error {
 	c := auth.CallerOf(ctx)
 	if c == auth.Trusted {
-		return func(*mvcc.Snapshot) error { return nil }
+		return func(*keyspace.Snapshot) error { return nil }
 	}
 	var authorized *auth.State
-	return func(sn *mvcc.Snapshot) error {
+	return func(sn *keyspace.Snapshot) error {
 		if sn.Auth() == authorized {
 			return nil
 		}

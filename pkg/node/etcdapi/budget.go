@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 )
 
@@ -158,7 +159,7 @@ func (b *budget) readInBudget[Resp any](ctx context.Context, footprint int64, re
 			return resp, nil
 		}
 		share.release()
-		outgrown, ok := errors.AsType[*mvcc.OutgrownError](err)
+		outgrown, ok := errors.AsType[*keyspace.OutgrownError](err)
 		if !ok {
 			return nil, err
 		}
@@ -180,7 +181,7 @@ func moreRoom(had, needed int64) int64 {
 // client called, so it holds up neither the sequencer nor the stream on which a replica forwards all writes.
 func writeInBudget[Req, Resp any](
 	ctx context.Context, s *Server, req *Req,
-	footprint func(*mvcc.Store, *mvcc.Snapshot, *Req) int64, write func(Primary, context.Context, *Req) (*Resp, error),
+	footprint func(*mvcc.Store, *keyspace.Snapshot, *Req) int64, write func(Primary, context.Context, *Req) (*Resp, error),
 ) (*Resp, error) {
 	store := s.o.Backend.Store()
 	share, err := s.budget.writes.reserve(ctx, footprint(store, store.Snapshot(), req))

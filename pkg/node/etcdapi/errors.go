@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -35,15 +37,15 @@ var errorTable = []struct {
 	{is: primary.ErrNoSpace, grpc: rpctypes.ErrGRPCNoSpace},
 	{is: mvcc.ErrCompacted, grpc: rpctypes.ErrGRPCCompacted},
 	{is: mvcc.ErrFutureRev, grpc: rpctypes.ErrGRPCFutureRev},
-	{is: mvcc.ErrKeyNotFound, grpc: rpctypes.ErrGRPCKeyNotFound},
+	{is: keyspace.ErrKeyNotFound, grpc: rpctypes.ErrGRPCKeyNotFound},
 	{is: lease.ErrLeaseNotFound, grpc: rpctypes.ErrGRPCLeaseNotFound},
 	{is: lease.ErrLeaseExists, grpc: rpctypes.ErrGRPCLeaseExist},
 	{is: lease.ErrLeaseTTLTooLarge, grpc: rpctypes.ErrGRPCLeaseTTLTooLarge},
 	{is: lease.ErrTooManyLeases, grpc: rpctypes.ErrGRPCRequestTooManyRequests},
 	// The request had no effect, and may succeed on another node.
-	{is: mvcc.ErrDisk, grpc: rpctypes.ErrGRPCUnhealthy},
-	{is: mvcc.ErrCorrupt, grpc: rpctypes.ErrGRPCUnhealthy},
-	{is: mvcc.ErrClosed, grpc: rpctypes.ErrGRPCUnhealthy},
+	{is: disklog.ErrDisk, grpc: rpctypes.ErrGRPCUnhealthy},
+	{is: disklog.ErrCorrupt, grpc: rpctypes.ErrGRPCUnhealthy},
+	{is: disklog.ErrClosed, grpc: rpctypes.ErrGRPCUnhealthy},
 	// Temporary failures that the client should retry: a serializable read on a replica that has just loaded a
 	// snapshot, or a linearizable read or a compaction that needed cluster.json.
 	{is: mvcc.ErrOvertaken, grpc: rpctypes.ErrGRPCTimeout},

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -35,7 +36,7 @@ type counter struct {
 	bytes  int // total size of the values written
 }
 
-func (c *counter) Snapshot(context.Context) (*mvcc.Snapshot, error) { return c.st.Snapshot(), nil }
+func (c *counter) Snapshot(context.Context) (*keyspace.Snapshot, error) { return c.st.Snapshot(), nil }
 
 func (c *counter) Txn(_ context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	c.writes++
@@ -66,7 +67,7 @@ func newBenchNode(b *testing.B) *benchNode {
 	}
 	var recs []record.Record
 	for i := range benchKeys {
-		_, ch, err := w.Put(&pb.PutRequest{Key: benchKey(i), Value: make([]byte, 1024)}, mvcc.Stamp{Epoch: 1, LeaderID: "n", Now: time.Unix(1, 0)})
+		_, ch, err := w.Put(&pb.PutRequest{Key: benchKey(i), Value: make([]byte, 1024)}, keyspace.Stamp{Epoch: 1, LeaderID: "n", Now: time.Unix(1, 0)})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -54,14 +55,14 @@ func (s *kvServer) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRe
 	return resp, nil
 }
 
-func (s *Server) snapshot(ctx context.Context, serializable bool) (*mvcc.Snapshot, error) {
+func (s *Server) snapshot(ctx context.Context, serializable bool) (*keyspace.Snapshot, error) {
 	if serializable {
 		if sn := s.o.Backend.Store().Snapshot(); sn.Revision() > 0 {
 			return sn, nil
 		}
 		// Nothing is known to be committed yet: wait for the first Primary.
 	}
-	return s.onPrimary(ctx, func(ctx context.Context, p Primary) (*mvcc.Snapshot, error) { return p.Snapshot(ctx) })
+	return s.onPrimary(ctx, func(ctx context.Context, p Primary) (*keyspace.Snapshot, error) { return p.Snapshot(ctx) })
 }
 
 // samePrimaryPause is the pause before retrying on the same Primary. A draining Primary refuses requests immediately
@@ -105,7 +106,7 @@ func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse
 	if err := s.o.Limits.checkTxn(req, s.o.Profile); err != nil {
 		return nil, err
 	}
-	if mvcc.ReadOnly(req) {
+	if keyspace.ReadOnly(req) {
 		return s.readOnlyTxn(ctx, req)
 	}
 	resp, err := writeInBudget(ctx, s.Server, req, (*mvcc.Store).TxnFootprint, Primary.Txn)

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -104,7 +104,7 @@ func (l Limits) checkTxn(r *pb.TxnRequest, p Profile) error {
 	if p != ProfileEtcd && !(writesOne(r.Success) && writesOne(r.Failure)) {
 		return status.Errorf(codes.InvalidArgument, "netsy: with etcd_api %q a branch of a transaction may put or delete one key; set it to %q in the cluster file for more", p, ProfileEtcd)
 	}
-	if mvcc.WritesTwice(r) {
+	if keyspace.WritesTwice(r) {
 		return rpctypes.ErrGRPCDuplicateKey
 	}
 	return nil

@@ -11,16 +11,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
 
 func TestProposalFailed(t *testing.T) {
 	for err, want := range map[error]bool{
 		primary.ErrNotPrimary: true, primary.ErrUnknownOutcome: true, primary.ErrDraining: true, primary.ErrQueueFull: true,
-		context.DeadlineExceeded: true, context.Canceled: true, mvcc.ErrDisk: true,
-		primary.ErrQuota: false, lease.ErrLeaseNotFound: false, mvcc.ErrKeyNotFound: false, rpctypes.ErrGRPCPermissionDenied: false,
+		context.DeadlineExceeded: true, context.Canceled: true, disklog.ErrDisk: true,
+		primary.ErrQuota: false, lease.ErrLeaseNotFound: false, keyspace.ErrKeyNotFound: false, rpctypes.ErrGRPCPermissionDenied: false,
 	} {
 		if got := proposalFailed(fmt.Errorf("wrapped: %w", err)); got != want {
 			t.Errorf("%v: got %v", err, got)

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // errListElsewhere takes the place of ErrUseOtherNode for RangeStream, which etcd's client never
@@ -53,7 +53,7 @@ func (s *kvServer) RangeStream(req *pb.RangeRequest, g pb.KV_RangeStreamServer) 
 		if err := g.Send(msg); err != nil || last {
 			return err
 		}
-		next, err = s.budget.streams.reserve(ctx, mvcc.PartFootprint)
+		next, err = s.budget.streams.reserve(ctx, keyspace.PartFootprint)
 		return err
 	}))
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/node/traffic"
@@ -34,7 +35,7 @@ type Primary interface {
 	Administer(context.Context, *pb.InternalRaftRequest) (record.Revision, error)
 	Compact(context.Context, record.Revision) error
 	// Snapshot returns a committed state that is current as of some moment after the call.
-	Snapshot(context.Context) (*mvcc.Snapshot, error)
+	Snapshot(context.Context) (*keyspace.Snapshot, error)
 }
 
 // Leases is the Primary's lease API.

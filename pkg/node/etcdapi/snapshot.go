@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -123,10 +124,10 @@ func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.F
 	return send(h.Sum(nil), 0)
 }
 
-// source adapts an mvcc.Copy for etcdsnap.
+// source adapts an disklog.Copy for etcdsnap.
 type source struct {
 	ctx context.Context
-	c   *mvcc.Copy
+	c   *disklog.Copy
 }
 
 func (s source) Header() datafile.Header { return datafile.Header{Purged: s.c.Base()} }

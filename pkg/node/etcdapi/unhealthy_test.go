@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // sick is a backend with the given status, whose Primary fails every read.
@@ -24,7 +24,7 @@ func (s *sick) Status() Status { return s.status }
 // unproven is a Primary that can't prove that it is still Primary.
 type unproven struct{ Primary }
 
-func (unproven) Snapshot(context.Context) (*mvcc.Snapshot, error) {
+func (unproven) Snapshot(context.Context) (*keyspace.Snapshot, error) {
 	return nil, errors.New("object storage doesn't answer")
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -55,7 +55,7 @@ func (s *authServer) log(ctx context.Context, rpc string, r *pb.InternalRaftRequ
 	s.o.Logger.Info("users or roles were changed", "event", logevent.UsersChanged, "change", rpc, "user", user, "role", role, "by", by)
 }
 
-func (s *authServer) read(ctx context.Context, rpc string) (*mvcc.Snapshot, *pb.ResponseHeader, error) {
+func (s *authServer) read(ctx context.Context, rpc string) (*keyspace.Snapshot, *pb.ResponseHeader, error) {
 	if err := s.only(ProfileEtcd, rpc); err != nil {
 		return nil, nil, err
 	}

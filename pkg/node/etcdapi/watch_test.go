@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -30,7 +31,7 @@ import (
 type watchRig struct {
 	t       *testing.T
 	store   *mvcc.Store
-	working *mvcc.Working
+	working *keyspace.Working
 	hub     *watch.Hub
 	server  *WatchServer
 	client  pb.WatchClient
@@ -107,7 +108,7 @@ func must(t *testing.T, err error) {
 // put commits one revision.
 func (r *watchRig) put(key, value string) {
 	r.t.Helper()
-	_, c, err := r.working.Put(&pb.PutRequest{Key: []byte(key), Value: []byte(value)}, mvcc.Stamp{Epoch: 1, LeaderID: "n", Now: time.Now()})
+	_, c, err := r.working.Put(&pb.PutRequest{Key: []byte(key), Value: []byte(value)}, keyspace.Stamp{Epoch: 1, LeaderID: "n", Now: time.Now()})
 	must(r.t, err)
 	must(r.t, r.store.Append(r.t.Context(), c.Records))
 	must(r.t, r.store.Publish(r.working.Snapshot()))

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -44,7 +44,7 @@ func (t *Term) announceJump() {
 }
 
 // announcement is the evaluator for announceCompaction and announceJump.
-func (c *compaction) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (c *compaction) announcement(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 	found, err := w.Range(&pb.RangeRequest{Key: []byte(compactRevKey)})
 	if err != nil {
 		return nil, nil, err

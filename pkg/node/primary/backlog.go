@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -99,7 +100,7 @@ func loadBatches(ctx context.Context, st *mvcc.Store, after record.Revision, bs 
 				return nil
 			})
 			if err == nil && len(recs) != want {
-				err = fmt.Errorf("%w: %d records are missing", mvcc.ErrCorrupt, want-len(recs))
+				err = fmt.Errorf("%w: %d records are missing", disklog.ErrCorrupt, want-len(recs))
 			}
 			if err != nil {
 				return nil, fmt.Errorf("reading revisions %d to %d for their upload: %w", after+1, b.last, err)
@@ -122,7 +123,7 @@ func readChunk(ctx context.Context, st *mvcc.Store, from, to record.Revision) (c
 		err = cutter.Close()
 	}
 	if !errors.Is(err, errFull) {
-		return nil, fmt.Errorf("reading revisions %d to %d for their upload: %w", from, to, cmp.Or(err, mvcc.ErrCorrupt))
+		return nil, fmt.Errorf("reading revisions %d to %d for their upload: %w", from, to, cmp.Or(err, disklog.ErrCorrupt))
 	}
 	return chunk, nil
 }

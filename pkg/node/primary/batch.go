@@ -6,8 +6,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -35,7 +35,7 @@ type proposal struct {
 }
 
 // evaluator applies a proposal to the tentative state. It runs in the sequencer.
-type evaluator func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error)
+type evaluator func(*keyspace.Working, keyspace.Stamp) (any, *keyspace.Change, error)
 
 type outcome struct {
 	result any
@@ -52,9 +52,9 @@ type batch struct {
 	prevBytes int   // size of the previous values that events hold
 	proposals []*proposal
 	outcomes  []outcome // the result of each proposal if the batch commits
-	large     bool      // the last revision is large and has no events; see mvcc.Change
+	large     bool      // the last revision is large and has no events; see keyspace.Change
 	inherited bool      // the batch represents the backlog of earlier terms, which is only on disk and may fill many chunks
-	snapshot  *mvcc.Snapshot
+	snapshot  *keyspace.Snapshot
 	last      record.Revision // the store's revision after this batch; set by committer.take
 	opened    time.Time       // when the sequencer opened the batch
 	taken     time.Time       // when the committer took the batch
@@ -83,7 +83,7 @@ func (b *batch) full() bool {
 	return b.large || b.bytes+b.prevBytes >= maxBatchBytes || max(len(b.proposals), len(b.records)) >= maxBatchProposals
 }
 
-func (b *batch) add(p *proposal, o outcome, c *mvcc.Change) {
+func (b *batch) add(p *proposal, o outcome, c *keyspace.Change) {
 	b.proposals = append(b.proposals, p)
 	b.outcomes = append(b.outcomes, o)
 	if c == nil {

@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -13,17 +13,17 @@ import (
 // count towards the backlog.
 func TestBatchIsFull(t *testing.T) {
 	large := make([]byte, maxBatchBytes/4)
-	tombstone := func() *mvcc.Change {
-		return &mvcc.Change{Events: []*mvccpb.Event{{Type: mvccpb.Event_DELETE, PrevKv: &mvccpb.KeyValue{Value: large}}}}
+	tombstone := func() *keyspace.Change {
+		return &keyspace.Change{Events: []*mvccpb.Event{{Type: mvccpb.Event_DELETE, PrevKv: &mvccpb.KeyValue{Value: large}}}}
 	}
 	for name, tc := range map[string]struct {
-		change func() *mvcc.Change
+		change func() *keyspace.Change
 		most   int
 	}{
-		"large values":          {func() *mvcc.Change { return &mvcc.Change{Records: []record.Record{{Value: large}}} }, 4},
-		"many records in one":   {func() *mvcc.Change { return &mvcc.Change{Records: make([]record.Record, 2*maxBatchProposals)} }, 1},
+		"large values":          {func() *keyspace.Change { return &keyspace.Change{Records: []record.Record{{Value: large}}} }, 4},
+		"many records in one":   {func() *keyspace.Change { return &keyspace.Change{Records: make([]record.Record, 2*maxBatchProposals)} }, 1},
 		"large values deleted":  {tombstone, 4},
-		"many without a change": {func() *mvcc.Change { return nil }, maxBatchProposals},
+		"many without a change": {func() *keyspace.Change { return nil }, maxBatchProposals},
 	} {
 		b := &batch{}
 		for !b.full() {
@@ -41,7 +41,7 @@ func TestBatchIsFull(t *testing.T) {
 // Read-only proposals don't add to the next batch's record capacity.
 func TestNextBatchHasRoomForAsManyWrites(t *testing.T) {
 	b := &batch{}
-	b.add(&proposal{}, outcome{}, &mvcc.Change{Records: make([]record.Record, 1)})
+	b.add(&proposal{}, outcome{}, &keyspace.Change{Records: make([]record.Record, 1)})
 	for range 99 {
 		b.add(&proposal{}, outcome{}, nil)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -19,8 +19,8 @@ func (t *Term) LoggedKey() datafile.KeyID { return *t.loggedKey.Load() }
 // WriteEmpty commits two revisions that clients don't see: the first creates a key, and the second deletes that key. It
 // returns the second revision.
 func (t *Term) WriteEmpty(ctx context.Context) (record.Revision, error) {
-	write := func(change func(*mvcc.Working, mvcc.Stamp) *mvcc.Change) (record.Revision, error) {
-		rev, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	write := func(change func(*keyspace.Working, keyspace.Stamp) *keyspace.Change) (record.Revision, error) {
+		rev, err := t.propose(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 			ch := change(w, s)
 			return w.Revision(), ch, nil
 		})
@@ -29,9 +29,9 @@ func (t *Term) WriteEmpty(ctx context.Context) (record.Revision, error) {
 		}
 		return rev.(record.Revision), nil
 	}
-	begun, err := write((*mvcc.Working).BeginEmpty)
+	begun, err := write((*keyspace.Working).BeginEmpty)
 	if err != nil {
 		return 0, err
 	}
-	return write(func(w *mvcc.Working, s mvcc.Stamp) *mvcc.Change { return w.EndEmpty(begun, s) })
+	return write(func(w *keyspace.Working, s keyspace.Stamp) *keyspace.Change { return w.EndEmpty(begun, s) })
 }

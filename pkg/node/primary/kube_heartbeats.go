@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 )
 
 // Nearly all writes of an idle Kubernetes cluster are heartbeats, for which nobody waits. While each
@@ -20,7 +20,7 @@ const maxHeartbeats = 16
 const usualLease = 15 * time.Second
 
 // isHeartbeat reports whether a change only renews one of Kubernetes' leases, whose holder can afford to wait.
-func isHeartbeat(c *mvcc.Change) bool {
+func isHeartbeat(c *keyspace.Change) bool {
 	if c == nil || len(c.Events) != 1 {
 		return false
 	}

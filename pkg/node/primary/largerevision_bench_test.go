@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
 
@@ -30,7 +30,7 @@ func BenchmarkMicroDeleteAll(b *testing.B) {
 		}
 		got := &batch{}
 		evaluate += processorTime(b, func() error {
-			d.r.evaluate(got, newProposal(func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+			d.r.evaluate(got, newProposal(func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 				resp, change, err := w.DeleteRange(&pb.DeleteRangeRequest{Key: []byte("/"), RangeEnd: []byte("0")}, s)
 				return resp, change, err
 			}), w)

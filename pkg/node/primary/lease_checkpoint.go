@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // inheritLeaseAges passes the last checkpoint to the Expirer. The term's seal must be stored.
-func (l *leases) inheritLeaseAges(ctx context.Context, w *mvcc.Working, start StartState) error {
+func (l *leases) inheritLeaseAges(ctx context.Context, w *keyspace.Working, start StartState) error {
 	value, at, err := w.LeaseCheckpoint(ctx)
 	if err != nil || at == 0 {
 		return err
@@ -52,7 +52,7 @@ func (l *leases) commitRenewal(ctx context.Context, id int64) error {
 // proposeCheckpoint lets decide write a checkpoint, and waits until that and all earlier proposals
 // are committed.
 func (l *leases) proposeCheckpoint(ctx context.Context, decide func(lease.CheckpointWriter)) error {
-	_, err := l.term.proposeUncharged(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (_ any, ch *mvcc.Change, _ error) {
+	_, err := l.term.proposeUncharged(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (_ any, ch *keyspace.Change, _ error) {
 		decide(func(value []byte) record.Revision {
 			ch = w.CheckpointLeases(value, s)
 			return w.Revision()

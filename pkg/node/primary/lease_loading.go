@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // A term serves while it fills its table of leases, which takes seconds for millions of keys. Each
@@ -25,7 +25,7 @@ func newLeaseStages() leaseStages {
 }
 
 // runLeases fills the table from the state at the term's start, and then starts to expire leases.
-func (l *leases) runLeases(ctx context.Context, start *mvcc.Snapshot) {
+func (l *leases) runLeases(ctx context.Context, start *keyspace.Snapshot) {
 	l.cfg.beforeStage(ctx)
 	if err := l.restoreLeases(ctx); err != nil {
 		l.term.End(fmt.Errorf("primary: reading the leases: %w", err))

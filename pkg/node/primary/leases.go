@@ -11,8 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -76,7 +76,7 @@ func (l *leases) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb
 	if err := l.awaitLease(ctx, req.ID); err != nil {
 		return nil, err
 	}
-	grant := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	grant := func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		owner := ""
 		if a := w.Auth().Access(auth.CallerOf(ctx), s.Now); !a.All() {
 			owner = a.User()
@@ -142,7 +142,7 @@ type endedPart struct {
 
 func (l *leases) endPart(ctx context.Context, id int64, expired bool) (*endedPart, error) {
 	allowed := func(a auth.Access) error { return a.Lease(id, l.table) }
-	end := func(w *mvcc.Working, s mvcc.Stamp) (result any, ch *mvcc.Change, err error) {
+	end := func(w *keyspace.Working, s keyspace.Stamp) (result any, ch *keyspace.Change, err error) {
 		err = l.table.End(id, expired, func(p *lease.Part) (_ record.Revision, err error) {
 			if n := w.DeletableAtOnce(p.Keys); n < len(p.Keys) { // the keys' values are too large for one revision
 				p.Keys, p.Last = p.Keys[:n], false
@@ -198,7 +198,7 @@ func (l *leases) renew(ctx context.Context, id int64) (ttl int64, err error) {
 
 // barrier waits until all earlier proposals are committed.
 func (l *leases) barrier(ctx context.Context) error {
-	_, err := l.term.propose(ctx, nil, written(nil), func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil })
+	_, err := l.term.propose(ctx, nil, written(nil), func(*keyspace.Working, keyspace.Stamp) (any, *keyspace.Change, error) { return nil, nil, nil })
 	return err
 }
 
@@ -212,7 +212,7 @@ func (l *leases) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest)
 			return a.Some()
 		}
 		return a.LeaseKeys(req.ID, l.table)
-	}, func(w *mvcc.Working, _ mvcc.Stamp) (any, *mvcc.Change, error) {
+	}, func(w *keyspace.Working, _ keyspace.Stamp) (any, *keyspace.Change, error) {
 		status, err := l.table.Status(req.ID, req.Keys)
 		if err != nil {
 			return nil, nil, err
@@ -270,7 +270,7 @@ func (l *leases) recordLeases(ctx context.Context) error {
 	if err := l.awaitIndexed(ctx); err != nil {
 		return err
 	}
-	_, err := l.term.proposeUncharged(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	_, err := l.term.proposeUncharged(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		if l.table.Recorded() {
 			return nil, nil, nil
 		}
@@ -285,7 +285,7 @@ func (l *leases) publishedHeader() *pb.ResponseHeader {
 	return &pb.ResponseHeader{Revision: int64(l.cfg.Store.Snapshot().Revision())}
 }
 
-func headerOf(w *mvcc.Working) *pb.ResponseHeader {
+func headerOf(w *keyspace.Working) *pb.ResponseHeader {
 	return &pb.ResponseHeader{Revision: int64(w.Revision())}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -19,11 +19,11 @@ func (t *Term) RenewLease(l ReadLease) { t.proof.RenewLease(l) }
 
 func (t *Term) Confirm(ctx context.Context) error { return t.proof.Confirm(ctx) }
 
-func (t *Term) SnapshotFor(ctx context.Context, asker registry.NodeRef, promised record.Epoch) (*mvcc.Snapshot, error) {
+func (t *Term) SnapshotFor(ctx context.Context, asker registry.NodeRef, promised record.Epoch) (*keyspace.Snapshot, error) {
 	return t.proof.SnapshotFor(ctx, asker, promised)
 }
 
-func (t *Term) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
+func (t *Term) Snapshot(ctx context.Context) (*keyspace.Snapshot, error) {
 	return t.proof.Snapshot(ctx)
 }
 

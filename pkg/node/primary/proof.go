@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/node/internal/coalesce"
 	"github.com/netsy-io/netsy/pkg/node/internal/replication"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -136,7 +136,7 @@ func (p *readProof) proven(rules []registry.Durability, answered []registry.Node
 
 // SnapshotFor is like Snapshot, for the reads of a replica that has read its promise after they
 // began. That counts as its answer to a round, which is all that three voters need.
-func (p *readProof) SnapshotFor(ctx context.Context, asker registry.NodeRef, promised record.Epoch) (*mvcc.Snapshot, error) {
+func (p *readProof) SnapshotFor(ctx context.Context, asker registry.NodeRef, promised record.Epoch) (*keyspace.Snapshot, error) {
 	sn, rules := p.cfg.Store.Snapshot(), p.provingRules()
 	if promised == p.cfg.Epoch && rules != nil && p.proven(*rules, []registry.NodeRef{asker}) && p.life.Err() == nil {
 		return sn, nil
@@ -145,7 +145,7 @@ func (p *readProof) SnapshotFor(ctx context.Context, asker registry.NodeRef, pro
 }
 
 // Snapshot returns a committed state that is current as of some moment after the call.
-func (p *readProof) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
+func (p *readProof) Snapshot(ctx context.Context) (*keyspace.Snapshot, error) {
 	// Load the snapshot first. If the lease still holds afterwards, no other Primary can have acknowledged a write that
 	// the snapshot lacks.
 	sn := p.cfg.Store.Snapshot()

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -41,11 +41,11 @@ var causes = []struct {
 	is     []error
 	has    []func(error) bool
 }{
-	{Stopped, []error{ErrStopped, mvcc.ErrClosed}, nil},
+	{Stopped, []error{ErrStopped, disklog.ErrClosed}, nil},
 	{Superseded,
 		[]error{ErrDeposed, objectlog.ErrSlotFreed},
-		[]func(error) bool{has[*mvcc.PromisedError], has[*mvcc.ServedError]}},
-	{DiskFailed, []error{mvcc.ErrDisk, mvcc.ErrPoisoned, mvcc.ErrCorrupt}, nil},
+		[]func(error) bool{has[*disklog.PromisedError], has[*disklog.ServedError]}},
+	{DiskFailed, []error{disklog.ErrDisk, disklog.ErrPoisoned, disklog.ErrCorrupt}, nil},
 	{BucketUnreachable, []error{
 		ErrStorageUnavailable, objectstore.ErrUnavailable, objectstore.ErrPermanent,
 		objectstore.ErrUnknownOutcome, objectlog.ErrOutcomeUnknown, context.DeadlineExceeded,

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // queueSize bounds the proposals that wait for the sequencer. When the queue is full, a new proposal is refused: behind
@@ -91,7 +91,7 @@ const amortized = 32
 // sequence runs the sequencer, the only goroutine that evaluates proposals against the tentative state and assigns
 // revisions. It gathers a batch while the committer is busy with earlier batches. So batches grow under load, and an
 // idle store commits at once.
-func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
+func (t *Term) sequence(ctx context.Context, w *keyspace.Working) {
 	b := &batch{}
 	defer func() {
 		b.fail(ErrNotPrimary) // the committer never got b, so it is certainly not applied
@@ -162,7 +162,7 @@ func (t *Term) awaitBatchDelay() <-chan time.Time {
 
 // evaluateQueued evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
 // them in one batch.
-func (t *Term) evaluateQueued(b *batch, w *mvcc.Working) {
+func (t *Term) evaluateQueued(b *batch, w *keyspace.Working) {
 	for !b.largeEnough() {
 		select {
 		case p := <-t.queue:
@@ -176,7 +176,7 @@ func (t *Term) evaluateQueued(b *batch, w *mvcc.Working) {
 // evaluate runs one proposal against w, the tentative state: the committed state plus all earlier proposals, committed
 // or not. It adds the resulting records and the answer to the open batch b. The client gets that answer only when the
 // committer has committed b, because it may reveal writes that a failure could still undo.
-func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
+func (t *Term) evaluate(b *batch, p *proposal, w *keyspace.Working) {
 	if err := p.ctx.Err(); err != nil {
 		p.done <- outcome{err: err} // the client has cancelled the request, and nothing has been applied yet
 		return
@@ -189,7 +189,7 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if b.empty() {
 		b.opened = now
 	}
-	stamp := mvcc.Stamp{Epoch: t.cfg.Epoch, LeaderID: t.cfg.Self.NodeID, Now: now, LeaseValid: t.leases.table.Valid, Admit: t.space.admit}
+	stamp := keyspace.Stamp{Epoch: t.cfg.Epoch, LeaderID: t.cfg.Self.NodeID, Now: now, LeaseValid: t.leases.table.Valid, Admit: t.space.admit}
 	if !t.users.tenantHasRoom(p, w, stamp) {
 		b.add(p, outcome{err: t.cfg.Metrics.refuse(ErrTenantQuota)}, nil)
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -62,7 +63,7 @@ func (d *sequencerBench) fill(b *testing.B) {
 	}
 	var recs []record.Record
 	for i := range d.keys {
-		_, ch, err := w.Put(&pb.PutRequest{Key: d.key(i), Value: d.value}, mvcc.Stamp{Epoch: 1, LeaderID: "n", Now: time.Now()})
+		_, ch, err := w.Put(&pb.PutRequest{Key: d.key(i), Value: d.value}, keyspace.Stamp{Epoch: 1, LeaderID: "n", Now: time.Now()})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -92,7 +93,7 @@ func (d *sequencerBench) pick() int {
 
 func (d *sequencerBench) bench(b *testing.B, n int, make func() *pb.TxnRequest) {
 	var (
-		w    *mvcc.Working
+		w    *keyspace.Working
 		got  *batch
 		todo []*proposal
 	)
@@ -103,7 +104,7 @@ func (d *sequencerBench) bench(b *testing.B, n int, make func() *pb.TxnRequest) 
 			if err != nil {
 				b.Fatal(err)
 			}
-			todo = append(todo, newProposal(func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+			todo = append(todo, newProposal(func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 				resp, change, err := w.Txn(txn, s)
 				return resp, change, err
 			}))
@@ -131,7 +132,7 @@ func (d *sequencerBench) bench(b *testing.B, n int, make func() *pb.TxnRequest) 
 	d.check(b, got)
 }
 
-func newProposal(eval func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error)) *proposal {
+func newProposal(eval func(*keyspace.Working, keyspace.Stamp) (any, *keyspace.Change, error)) *proposal {
 	return &proposal{ctx: context.Background(), eval: eval, done: make(chan outcome, 1)}
 }
 

@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 )
 
 // When n writers arrive one by one and nothing commits, the first two are submitted immediately, and at most log n + 1
@@ -65,7 +65,7 @@ func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
 					txn, err := m.term.cfg.Store.NewWriteTxn(req)
 					testutil.Must(t, err)
 					clients.Go(func() {
-						_, err := m.term.propose(t.Context(), req, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+						_, err := m.term.propose(t.Context(), req, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 							time.Sleep(time.Millisecond) // let all other goroutines run until they block
 							evaluated.Add(1)
 							return w.Txn(txn, s)

@@ -18,8 +18,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -40,9 +40,9 @@ func TestChunksFit(t *testing.T) {
 		b := &batch{}
 		for b.empty() || !b.full() && rng.IntN(4) > 0 {
 			size := rng.IntN(limit.Revision >> rng.IntN(12))
-			ch := &mvcc.Change{Records: []record.Record{{Value: value[:size], Key: []byte("k")}}}
+			ch := &keyspace.Change{Records: []record.Record{{Value: value[:size], Key: []byte("k")}}}
 			if rng.IntN(2) == 0 {
-				size, ch = limit.Revision, &mvcc.Change{Records: []record.Record{packed}, Large: true}
+				size, ch = limit.Revision, &keyspace.Change{Records: []record.Record{packed}, Large: true}
 			}
 			b.add(&proposal{}, outcome{}, ch)
 			sizes[b] += size
@@ -102,7 +102,7 @@ func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
 func atOnce(t *testing.T, r *Term, n int, refusal error, write func(i int) error) int {
 	t.Helper()
 	held, release := make(chan struct{}), make(chan struct{})
-	r.queue <- &proposal{ctx: t.Context(), done: make(chan outcome, 1), eval: func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) {
+	r.queue <- &proposal{ctx: t.Context(), done: make(chan outcome, 1), eval: func(*keyspace.Working, keyspace.Stamp) (any, *keyspace.Change, error) {
 		close(held)
 		<-release
 		return nil, nil, nil

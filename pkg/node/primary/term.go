@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/node/catchup"
@@ -310,7 +311,7 @@ func newTerm(cfg Config) *Term {
 
 // open publishes everything up to the seal, all of which is now committed. Watches read the events that they missed
 // from the history. It also applies the compaction revision of cluster.json before the term serves reads.
-func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revision) error {
+func (t *Term) open(ctx context.Context, w *keyspace.Working, compacted record.Revision) error {
 	sn, st := w.Snapshot(), t.cfg.Store
 	t.cfg.Hub.CompactedAhead(min(compacted, sn.Revision()))
 	if err := st.Publish(sn); err != nil {
@@ -331,7 +332,7 @@ func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revis
 }
 
 // run starts the term's goroutines and the one that waits for them all.
-func (t *Term) run(working *mvcc.Working, c *committer) {
+func (t *Term) run(working *keyspace.Working, c *committer) {
 	start := working.Snapshot()
 	t.leases.table.BeginIndexing()
 	t.users.countTenants(working)
@@ -468,7 +469,7 @@ func (t *Term) Feed() *replication.Feed { return t.feed }
 // answerAll waits until every accepted proposal has been answered.
 func (t *Term) answerAll(ctx context.Context) error {
 	// An empty proposal is answered after everything before it.
-	p := &proposal{ctx: ctx, done: make(chan outcome, 1), eval: func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil }}
+	p := &proposal{ctx: ctx, done: make(chan outcome, 1), eval: func(*keyspace.Working, keyspace.Stamp) (any, *keyspace.Change, error) { return nil, nil, nil }}
 	select {
 	case t.queue <- p:
 		select {

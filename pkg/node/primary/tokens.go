@@ -9,14 +9,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // recordToken records a login, which names its user, or else a renewal. Only a node sends either: for a login it has
 // checked the password. No quota applies, so that root can log in to free space.
 func (u *users) recordToken(ctx context.Context, r *pb.InternalAuthenticateRequest) (record.Revision, error) {
-	_, err := u.term.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (_ any, _ *mvcc.Change, err error) {
+	_, err := u.term.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *keyspace.Working, s keyspace.Stamp) (_ any, _ *keyspace.Change, err error) {
 		var recs []record.Record
 		if r.Name != "" {
 			recs, err = w.Auth().Login(r, s.Now)
@@ -88,7 +88,7 @@ func (u *users) tryToDropSecret(ctx context.Context) bool {
 	if needed, err := u.cfg.NeedsSignedTokens(ctx); err != nil || needed {
 		return false
 	}
-	dropped, err := u.term.proposeUncharged(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	dropped, err := u.term.proposeUncharged(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		ch, err := w.ChangeAuth(w.Auth().DropSecret(), s)
 		return ch != nil, ch, err
 	})

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -42,7 +43,7 @@ func authorize(ctx context.Context, allowed func(auth.Access) error, eval evalua
 	if caller == auth.Trusted {
 		return eval
 	}
-	return func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	return func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		if err := allowed(w.Auth().Access(caller, s.Now)); err != nil {
 			return nil, nil, err
 		}
@@ -79,7 +80,7 @@ func (u *users) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 			return 0, err
 		}
 	}
-	rev, err := u.term.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	rev, err := u.term.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		recs, err := w.Auth().Change(req, secret)
 		if err != nil {
 			return nil, nil, err
@@ -102,7 +103,7 @@ func (u *users) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 
 // SetQuota gives a role a quota.
 func (u *users) SetQuota(ctx context.Context, role string, q auth.Quota) error {
-	_, err := u.term.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	_, err := u.term.propose(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		recs, err := w.Auth().SetQuota(role, q)
 		if err != nil {
 			return nil, nil, err
@@ -115,7 +116,7 @@ func (u *users) SetQuota(ctx context.Context, role string, q auth.Quota) error {
 }
 
 // countTenants reloads the roles' quotas, and computes their current usage in the background.
-func (u *users) countTenants(w *mvcc.Working) {
+func (u *users) countTenants(w *keyspace.Working) {
 	sn := w.Snapshot()
 	u.tenants.Update(sn.Auth(), sn.Size, func(count func()) { u.term.goFunc(func(context.Context) { count() }) })
 }
@@ -142,7 +143,7 @@ func (u *users) TenantUse() []quota.TenantUse {
 }
 
 // tenantHasRoom reports whether p fits within its caller's quotas. It runs in the sequencer.
-func (u *users) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
+func (u *users) tenantHasRoom(p *proposal, w *keyspace.Working, s keyspace.Stamp) bool {
 	if p.values == nil || !u.tenants.Any() {
 		return true
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/cluster/quorum"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -91,7 +92,7 @@ func (m *machine) halt() {
 	}
 	if m.st != nil {
 		m.hub.Close(nil)
-		if err := m.st.Close(); err != nil && !errors.Is(err, mvcc.ErrClosed) {
+		if err := m.st.Close(); err != nil && !errors.Is(err, disklog.ErrClosed) {
 			m.w.t.Error(err)
 		}
 		m.st = nil

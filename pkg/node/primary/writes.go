@@ -11,8 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 )
 
 // Txn evaluates and commits one transaction. The request must have been validated.
@@ -26,9 +26,9 @@ func (t *Term) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, er
 	}
 	defer txn.Close()
 	allowed := func(a auth.Access) error { return a.Txn(req, t.leases.table) }
-	eval := authorize(ctx, allowed, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) { return w.Txn(txn, s) })
+	eval := authorize(ctx, allowed, func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) { return w.Txn(txn, s) })
 	resp, err := evaluated[pb.TxnResponse](t.propose(ctx, valuesOf(req), needed(req), eval))
-	for errors.Is(err, mvcc.ErrReadAhead) { // like any outcome, it arrives once the state that it saw is published
+	for errors.Is(err, keyspace.ErrReadAhead) { // like any outcome, it arrives once the state that it saw is published
 		if err = txn.ReadAhead(ctx); err == nil {
 			resp, err = evaluated[pb.TxnResponse](t.proposeUncharged(ctx, valuesOf(req), needed(req), eval))
 		}
@@ -103,7 +103,7 @@ func (t *Term) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, er
 	if err := t.leases.awaitLeaseOf(ctx, req); err != nil {
 		return nil, err
 	}
-	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) { return w.Put(req, s) }
+	eval := func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) { return w.Put(req, s) }
 	allowed := func(a auth.Access) error { return a.Put(req, t.leases.table) }
 	return evaluated[pb.PutResponse](t.propose(ctx, req, slices.Values([][]byte{req.Key}), authorize(ctx, allowed, eval)))
 }
@@ -111,7 +111,7 @@ func (t *Term) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, er
 // DeleteRange evaluates and commits the deletion of a key or a range of keys.
 func (t *Term) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: req}}
-	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	eval := func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 		resp, change, err := w.DeleteRange(req, s)
 		var tooLarge *limit.Error
 		if errors.As(err, &tooLarge) && w.Auth().Access(auth.CallerOf(ctx), s.Now).Read(req.Key, req.RangeEnd) != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -34,7 +35,7 @@ const (
 // CheckRelease allows that after the node has stopped.
 var (
 	ErrFull      = errors.New("the local copy fills its disk, and a new copy will be smaller")
-	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", mvcc.ErrCorrupt)
+	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", disklog.ErrCorrupt)
 )
 
 // Config connects a Healer to its node. All fields are required.

@@ -20,6 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -134,7 +135,7 @@ func TestTheBucketDecides(t *testing.T) {
 			var got []string
 			for i, h := range healers {
 				r := h.Report()
-				if got = append(got, r.State); errors.Is(ends[i], mvcc.ErrCorrupt) {
+				if got = append(got, r.State); errors.Is(ends[i], disklog.ErrCorrupt) {
 					got[i] = "reloads"
 				}
 				if recent := time.Since(time.Unix(0, r.ComparedUnixNano)) < sumEvery; r.State == Agrees && !recent {

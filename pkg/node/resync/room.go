@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -55,7 +55,7 @@ func (h *Healer) makeRoom(ctx context.Context, running time.Duration) (advice st
 	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
 	defer cancel()
 	store := h.cfg.Store
-	space, err := mvcc.SpaceOf(store.Dir())
+	space, err := disklog.SpaceOf(store.Dir())
 	if err != nil {
 		return "", err
 	}

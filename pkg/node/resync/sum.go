@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/progress"
 	"github.com/netsy-io/netsy/pkg/history/replay"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -66,7 +67,7 @@ func sumOfStored(ctx context.Context, store *mvcc.Store, at record.Pos) (uint64,
 }
 
 // copyWith begins a copy that has the state at the given position.
-func copyWith(ctx context.Context, store *mvcc.Store, at record.Pos) (*mvcc.Copy, error) {
+func copyWith(ctx context.Context, store *mvcc.Store, at record.Pos) (*disklog.Copy, error) {
 	c, err := store.CopyStored(ctx)
 	if err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func copyWith(ctx context.Context, store *mvcc.Store, at record.Pos) (*mvcc.Copy
 	return c, nil
 }
 
-func sumUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision) (uint64, error) {
+func sumUpTo(ctx context.Context, c *disklog.Copy, rev record.Revision) (uint64, error) {
 	d := digest{}
 	if err := eachUpTo(ctx, c, rev, d.add); err != nil {
 		return 0, err
@@ -93,7 +94,7 @@ func sumUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision) (uint64, er
 // advanceEvery is the number of records between reports of progress.
 const advanceEvery = 128
 
-func eachUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision, fn func(*record.Record)) error {
+func eachUpTo(ctx context.Context, c *disklog.Copy, rev record.Revision, fn func(*record.Record)) error {
 	for n := 1; ; n++ {
 		r, err := c.Next(ctx)
 		if err == io.EOF || (err == nil && r.Revision > rev) {

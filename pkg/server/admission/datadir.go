@@ -9,32 +9,32 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 )
 
 // peek reads the data directory, if there is one. An unreadable database counts as empty, because the node later
 // reports it or sets it aside.
-func peek(ctx context.Context, p Process) (mvcc.Peeked, error) {
+func peek(ctx context.Context, p Process) (disklog.Peeked, error) {
 	if p.DataDir == "" || p.DirIsOpen {
-		return mvcc.Peeked{}, nil
+		return disklog.Peeked{}, nil
 	}
-	peeked, err := mvcc.Peek(ctx, p.DataDir)
-	if errors.Is(err, mvcc.ErrLocked) {
+	peeked, err := disklog.Peek(ctx, p.DataDir)
+	if errors.Is(err, disklog.ErrLocked) {
 		return peeked, fmt.Errorf("opening the data directory %s: %w", p.DataDir, err)
 	}
 	return peeked, nil
 }
 
 // HasJoined applies registry.Lineage.HasJoined to a closed data directory.
-func HasJoined(peeked mvcc.Peeked) bool {
+func HasJoined(peeked disklog.Peeked) bool {
 	return registry.ParseLineage(peeked.Lineage).HasJoined(peeked.Promised, peeked.Used)
 }
 
 // MayHoldData reports whether a data directory has belonged to a cluster, or may have, because its
 // database is unreadable or was set aside.
 func MayHoldData(ctx context.Context, dir string) bool {
-	peeked, err := mvcc.Peek(ctx, dir)
-	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
+	peeked, err := disklog.Peek(ctx, dir)
+	space, _ := disklog.SpaceOf(dir) // the directory need not exist
 	return err != nil || HasJoined(peeked) || len(space.Aside) > 0
 }
 
@@ -44,23 +44,23 @@ func (p Process) mayHoldData(ctx context.Context) bool {
 
 // IsCache reports whether a data directory holds only what its node has loaded while it stood by.
 func IsCache(ctx context.Context, dir string) bool {
-	peeked, err := mvcc.Peek(ctx, dir)
+	peeked, err := disklog.Peek(ctx, dir)
 	return err == nil && !cacheOf(peeked).Followed.IsZero()
 }
 
-func cacheOf(peeked mvcc.Peeked) registry.StandbyLineage {
+func cacheOf(peeked disklog.Peeked) registry.StandbyLineage {
 	return registry.ParseLineage(peeked.Lineage).Cache(peeked.Promised)
 }
 
 // checkOwner returns the error with which mvcc.Open would refuse the data directory of another node.
-func checkOwner(peeked mvcc.Peeked, p Process) error {
+func checkOwner(peeked disklog.Peeked, p Process) error {
 	switch {
 	case peeked.NodeID == "":
 		return nil
 	case peeked.ClusterID != p.ClusterID:
-		return &mvcc.IdentityError{Field: "cluster_id", Stored: peeked.ClusterID, Given: p.ClusterID}
+		return &disklog.IdentityError{Field: "cluster_id", Stored: peeked.ClusterID, Given: p.ClusterID}
 	case peeked.NodeID != p.Node.NodeID:
-		return &mvcc.IdentityError{Field: "node_id", Stored: peeked.NodeID, Given: p.Node.NodeID}
+		return &disklog.IdentityError{Field: "node_id", Stored: peeked.NodeID, Given: p.Node.NodeID}
 	}
 	return nil
 }

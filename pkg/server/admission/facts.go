@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -26,7 +26,7 @@ func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKe
 		if err := checkCache(cache, s.Document().Cutover, p.DataDir); err != nil {
 			return false, err
 		}
-		peeked = mvcc.Peeked{}
+		peeked = disklog.Peeked{}
 	}
 	f, err := gather(ctx, s, p, peeked)
 	if err != nil {
@@ -72,7 +72,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 
 // gather collects the facts. It skips those that can't change the verdict, so a node without a key makes no further
 // request in its own bucket, and needs no permission for the keyring.
-func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked) (f facts, err error) {
+func gather(ctx context.Context, s *bucket.State, p Process, peeked disklog.Peeked) (f facts, err error) {
 	f = facts{
 		node: p.Role == presence.Node, hasKey: p.HasKey,
 		diskEncrypted: keyring.EncryptsIn(p.DataDir), otherOwner: checkOwner(peeked, p) != nil, etcdFiles: hasEtcdFiles(p.DataDir),

@@ -8,7 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -44,7 +44,7 @@ func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.No
 }
 
 // checkNamesake refuses a node whose id a running node has, unless its disk outranks that node's.
-func checkNamesake(ctx context.Context, st objectstore.Store, p Process, disk mvcc.Peeked, running registry.Node) error {
+func checkNamesake(ctx context.Context, st objectstore.Store, p Process, disk disklog.Peeked, running registry.Node) error {
 	taken := fmt.Sprintf("node %s is already running, and answers at %s", running.NodeID, running.PeerAddress())
 	if !HasJoined(disk) {
 		return fmt.Errorf("%s: stop it first; or, if two machines have the same host name, "+

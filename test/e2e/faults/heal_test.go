@@ -17,7 +17,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -132,7 +132,7 @@ func TestDifferentReplicaReloads(t *testing.T) {
 	rev := record.Revision(c.put("key", "right"))
 	c.awaitValue("right")
 	c.victim.Stop()
-	store, err := mvcc.Salvage(c.ctx, c.victim.DataDir, t.TempDir())
+	store, err := disklog.Salvage(c.ctx, c.victim.DataDir, t.TempDir())
 	testutil.Must(c.t, err)
 	defer store.Close()
 	testutil.Must(c.t, store.Records(c.ctx, rev, rev, func(r *record.Record) error {
@@ -140,7 +140,7 @@ func TestDifferentReplicaReloads(t *testing.T) {
 		testutil.Must(c.t, store.TruncateAfter(c.ctx, rev-1))
 		return store.AppendLogged(c.ctx, []record.Record{*r})
 	}))
-	testutil.Must(c.t, store.Store.Close())
+	testutil.Must(c.t, store.Log.Close())
 	c.victim.DataDir = store.Dir()
 	c.victim.Start()
 	c.awaitValue("wrong")

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/target"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/server/admission"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
@@ -56,8 +56,8 @@ func Disk(ctx context.Context, dir string) (d *findings.Disk, err error) {
 	if d.Dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
 	}
-	switch peeked, err := mvcc.Peek(ctx, dir); {
-	case errors.Is(err, mvcc.ErrLocked):
+	switch peeked, err := disklog.Peek(ctx, dir); {
+	case errors.Is(err, disklog.ErrLocked):
 		return nil, fmt.Errorf("%w: its node is running and reachable, so leave out --data-dir", err)
 	case err != nil:
 		return nil, err

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/server/admission"
 )
 
@@ -36,7 +36,7 @@ func runUnused(c *command.Call) (command.Result, error) {
 	if _, err := os.ReadDir(dir); err != nil {
 		return nil, err
 	}
-	_, err := os.Stat(filepath.Join(dir, mvcc.SetAsideDir))
+	_, err := os.Stat(filepath.Join(dir, disklog.SetAsideDir))
 	if !errors.Is(err, os.ErrNotExist) || admission.MayHoldData(c.Context, dir) {
 		return nil, fmt.Errorf("%s may hold data: keep it unless its node has exited with status 0", dir)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 )
 
@@ -37,7 +38,7 @@ func TestUnusedDataDir(t *testing.T) {
 	s.Close()
 	expect("a voter", dir, false)
 
-	for _, name := range []string{"netsy.db", "netsy.db.aside-1", mvcc.SetAsideDir} {
+	for _, name := range []string{"netsy.db", "netsy.db.aside-1", disklog.SetAsideDir} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("damaged"), 0o600); err != nil {
 			t.Fatal(err)

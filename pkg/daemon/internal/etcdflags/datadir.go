@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 )
 
 // Names in the data directory.
@@ -35,7 +35,7 @@ func defaultDataDir(name string) string {
 // loadSavedSettings restores from the data directory the settings that etcd reads only on a member's first start: its
 // identity and its peer URLs.
 func (t *translator) loadSavedSettings(dir string) {
-	if peeked, err := mvcc.Peek(context.Background(), dir); err == nil && peeked.NodeID != "" { // the node reports any error later
+	if peeked, err := disklog.Peek(context.Background(), dir); err == nil && peeked.NodeID != "" { // the node reports any error later
 		t.byDefault("node-id", peeked.NodeID)
 	}
 	const flag = "initial-advertise-peer-urls"

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -30,7 +32,7 @@ var kinds = []struct {
 	{pb.ForwardError_KIND_NO_SPACE, primary.ErrNoSpace},
 	{pb.ForwardError_KIND_COMPACTED, mvcc.ErrCompacted},
 	{pb.ForwardError_KIND_FUTURE_REVISION, mvcc.ErrFutureRev},
-	{pb.ForwardError_KIND_KEY_NOT_FOUND, mvcc.ErrKeyNotFound},
+	{pb.ForwardError_KIND_KEY_NOT_FOUND, keyspace.ErrKeyNotFound},
 	{pb.ForwardError_KIND_LEASE_NOT_FOUND, lease.ErrLeaseNotFound},
 	{pb.ForwardError_KIND_LEASE_TTL_TOO_LARGE, lease.ErrLeaseTTLTooLarge},
 	{pb.ForwardError_KIND_TOO_MANY_LEASES, lease.ErrTooManyLeases},
@@ -48,9 +50,9 @@ var equivalents = []struct {
 	{objectstore.ErrUnavailable, rpctypes.ErrGRPCTimeout},
 	{registry.ErrBusy, rpctypes.ErrGRPCTimeout},
 	{lease.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
-	{mvcc.ErrDisk, rpctypes.ErrGRPCUnhealthy}, // the request was not executed
-	{mvcc.ErrCorrupt, rpctypes.ErrGRPCUnhealthy},
-	{mvcc.ErrClosed, rpctypes.ErrGRPCUnhealthy},
+	{disklog.ErrDisk, rpctypes.ErrGRPCUnhealthy}, // the request was not executed
+	{disklog.ErrCorrupt, rpctypes.ErrGRPCUnhealthy},
+	{disklog.ErrClosed, rpctypes.ErrGRPCUnhealthy},
 }
 
 // encodeError converts err to a message. The argument proposed is true for a write that may still commit after its

@@ -7,17 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -25,7 +24,7 @@ import (
 // everyError lists the errors that a replica must be able to tell apart.
 var everyError = []error{
 	primary.ErrUnknownOutcome, primary.ErrNotPrimary, primary.ErrDraining, primary.ErrQueueFull, primary.ErrNoSpace,
-	mvcc.ErrCompacted, mvcc.ErrFutureRev, mvcc.ErrKeyNotFound,
+	mvcc.ErrCompacted, mvcc.ErrFutureRev, keyspace.ErrKeyNotFound,
 	lease.ErrLeaseNotFound, lease.ErrLeaseTTLTooLarge, lease.ErrTooManyLeases,
 }
 
@@ -44,7 +43,7 @@ func TestErrorsTravel(t *testing.T) {
 		{primary.ErrNoSpace, true, pb.ForwardError_KIND_NO_SPACE, primary.ErrNoSpace},
 		{mvcc.ErrCompacted, true, pb.ForwardError_KIND_COMPACTED, mvcc.ErrCompacted},
 		{mvcc.ErrFutureRev, true, pb.ForwardError_KIND_FUTURE_REVISION, mvcc.ErrFutureRev},
-		{mvcc.ErrKeyNotFound, true, pb.ForwardError_KIND_KEY_NOT_FOUND, mvcc.ErrKeyNotFound},
+		{keyspace.ErrKeyNotFound, true, pb.ForwardError_KIND_KEY_NOT_FOUND, keyspace.ErrKeyNotFound},
 		{lease.ErrLeaseNotFound, true, pb.ForwardError_KIND_LEASE_NOT_FOUND, lease.ErrLeaseNotFound},
 		{lease.ErrLeaseTTLTooLarge, false, pb.ForwardError_KIND_LEASE_TTL_TOO_LARGE, lease.ErrLeaseTTLTooLarge},
 		{lease.ErrTooManyLeases, false, pb.ForwardError_KIND_TOO_MANY_LEASES, lease.ErrTooManyLeases},
@@ -72,7 +71,7 @@ func TestErrorsTravel(t *testing.T) {
 		{status.Error(codes.Canceled, "gone"), false, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
 
 		{other, true, pb.ForwardError_KIND_STATUS, nil},
-		{mvcc.ErrUnsupported, true, pb.ForwardError_KIND_UNSPECIFIED, nil},
+		{keyspace.ErrUnsupported, true, pb.ForwardError_KIND_UNSPECIFIED, nil},
 		{errors.New("bad \xff bytes"), true, pb.ForwardError_KIND_UNSPECIFIED, nil},
 	} {
 		for _, err := range []error{c.err, fmt.Errorf("wrapped: %w", c.err)} {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -42,7 +43,7 @@ func (p *fakePrimary) Txn(ctx context.Context, req *etcdpb.TxnRequest) (*etcdpb.
 
 func (p *fakePrimary) Put(_ context.Context, req *etcdpb.PutRequest) (*etcdpb.PutResponse, error) {
 	if string(req.Key) == "missing" {
-		return nil, mvcc.ErrKeyNotFound
+		return nil, keyspace.ErrKeyNotFound
 	}
 	return &etcdpb.PutResponse{Header: &etcdpb.ResponseHeader{Revision: int64(len(req.Value))}}, nil
 }
@@ -222,7 +223,7 @@ func TestEveryRequest(t *testing.T) {
 	if err := c.Compact(ctx, 1); !errors.Is(err, mvcc.ErrCompacted) {
 		t.Error(err)
 	}
-	if _, err := c.Put(ctx, &etcdpb.PutRequest{Key: []byte("missing")}); !errors.Is(err, mvcc.ErrKeyNotFound) {
+	if _, err := c.Put(ctx, &etcdpb.PutRequest{Key: []byte("missing")}); !errors.Is(err, keyspace.ErrKeyNotFound) {
 		t.Error(err)
 	}
 }

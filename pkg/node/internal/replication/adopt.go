@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -75,7 +76,7 @@ func Adopt(ctx context.Context, st *mvcc.Store, epoch record.Epoch, source peerp
 			return nil
 		}
 		err = st.Follow(ctx, epoch, agreed)
-		diverged, ok := errors.AsType[*mvcc.DivergedError](err)
+		diverged, ok := errors.AsType[*disklog.DivergedError](err)
 		switch {
 		case err == nil:
 			return appendUpTo(ctx, st, epoch, tail, stream)

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -104,7 +104,7 @@ func TestAdoptionEndsWithALaterPromise(t *testing.T) {
 		t.Errorf("with a source that has changed: %v, want %v", err, errChanged)
 	}
 	err := Adopt(t.Context(), n.st, 9, offering{source: source, onSend: promise(n)})
-	if !errors.As(err, new(*mvcc.PromisedError)) || n.st.Tail().Revision != 1 {
+	if !errors.As(err, new(*disklog.PromisedError)) || n.st.Tail().Revision != 1 {
 		t.Errorf("after a later promise, the copy ends at %v, want revision 1: %v", n.st.Tail(), err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
@@ -32,8 +33,8 @@ type Applier struct {
 
 	committed atomic.Int64 // the revision last passed to Committed
 
-	publishing sync.Mutex    // acquired before mu
-	working    *mvcc.Working // the state that this applier last published; nil if it must be rebuilt
+	publishing sync.Mutex        // acquired before mu
+	working    *keyspace.Working // the state that this applier last published; nil if it must be rebuilt
 
 	mu      sync.Mutex
 	stored  record.Revision
@@ -177,7 +178,7 @@ func (a *Applier) publishLarge(recs []record.Record) error {
 func replaced(recs []record.Record) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for i := range recs {
-			if !recs[i].Created && mvcc.NeedsPrevious(&recs[i]) && !yield(recs[i].Key) {
+			if !recs[i].Created && keyspace.NeedsPrevious(&recs[i]) && !yield(recs[i].Key) {
 				return
 			}
 		}

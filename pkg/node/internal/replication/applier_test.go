@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"pgregory.net/rapid"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -96,7 +96,7 @@ func TestNeverUnstored(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.applier.Stored(ctx, recs[3:])
-	if err := r.applier.Committed(ctx, 6, 0); !errors.Is(err, mvcc.ErrNotStored) {
+	if err := r.applier.Committed(ctx, 6, 0); !errors.Is(err, disklog.ErrNotStored) {
 		t.Fatal(err)
 	}
 	if r.st.Snapshot().Revision() != 3 || r.hub.Revision() != 3 {

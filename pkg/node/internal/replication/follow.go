@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
 	"github.com/netsy-io/netsy/pkg/kv/rangedel"
@@ -91,7 +92,7 @@ func (c *FollowConfig) setDefaults() {
 // another stream or a term may then use the store and the Applier. The error is never nil. It may wrap:
 //
 //   - ErrBehind or ErrPurged, if the object log must be loaded first;
-//   - *mvcc.PromisedError, if this node has promised a later epoch;
+//   - *disklog.PromisedError, if this node has promised a later epoch;
 //   - ErrConflict, ErrSilent, or an error from the store;
 //   - a gRPC status, which is FailedPrecondition if the peer isn't the Primary of that term.
 func Follow(ctx context.Context, cfg FollowConfig) error {
@@ -135,7 +136,7 @@ type entry struct {
 func (r *replica) replicate(ctx context.Context) error {
 	state := r.cfg.Store.ElectionState()
 	if state.Promised > r.cfg.Epoch {
-		return &mvcc.PromisedError{Promised: state.Promised, Epoch: r.cfg.Epoch}
+		return &disklog.PromisedError{Promised: state.Promised, Epoch: r.cfg.Epoch}
 	}
 	var err error
 	opened := r.expect()
@@ -160,7 +161,7 @@ func (r *replica) replicate(ctx context.Context) error {
 func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 	tail := r.cfg.Store.Tail()
 	err := r.cfg.Store.Follow(ctx, r.cfg.Epoch, agreed)
-	if _, ok := errors.AsType[*mvcc.TruncateError](err); ok {
+	if _, ok := errors.AsType[*disklog.TruncateError](err); ok {
 		r.cfg.Logger.Error("this copy has records that the Primary lacks and that must not be removed; nothing was changed",
 			"event", logevent.CopiesConflict, "epoch", r.cfg.Epoch, "agreed", agreed, "tail", tail, "error", err)
 		return fmt.Errorf("%w: %w", ErrConflict, err)
@@ -407,7 +408,7 @@ func (r *replica) nextAck() (*peerpb.FollowRequest, error) {
 	stored, round, answer := r.stored, r.round, r.lastAnswer
 	r.mu.Unlock()
 	if p := r.cfg.Store.ElectionState().Promised; p != r.cfg.Epoch {
-		return nil, &mvcc.PromisedError{Promised: p, Epoch: r.cfg.Epoch}
+		return nil, &disklog.PromisedError{Promised: p, Epoch: r.cfg.Epoch}
 	}
 	return &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Receipt{Receipt: &peerpb.Receipt{
 		Incarnation: r.cfg.Self.Incarnation, Epoch: int64(r.cfg.Epoch), Stream: r.id, Revision: int64(stored), Round: round,

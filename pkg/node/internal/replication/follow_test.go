@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -209,7 +209,7 @@ func TestRefusedRecords(t *testing.T) {
 	later.Epoch = 2
 	damaged := appendOf(2, 0, recs[3])
 	damaged.GetAppend().Records[0][10] ^= 1
-	var order *mvcc.OrderError
+	var order *disklog.OrderError
 	is := func(target error) func(error) bool { return func(err error) bool { return errors.Is(err, target) } }
 	for name, c := range map[string]struct {
 		bad  *peerpb.FollowResponse
@@ -354,7 +354,7 @@ func TestPromiseEndsAcks(t *testing.T) {
 		p.write(1)
 		writing.Store(false)
 		<-stopped
-		var promised *mvcc.PromisedError
+		var promised *disklog.PromisedError
 		if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
 			t.Fatal(err)
 		}
@@ -393,7 +393,7 @@ func TestPromiseIsReadLast(t *testing.T) {
 	}
 	r.round = 1 // began after the promise
 	r.mu.Unlock()
-	var promised *mvcc.PromisedError
+	var promised *disklog.PromisedError
 	if err := <-got; !errors.As(err, &promised) {
 		t.Fatalf("a receipt for the round: %v", err)
 	}

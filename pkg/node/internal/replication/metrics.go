@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/base/metric"
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -137,7 +137,7 @@ func (m *Metrics) streamEnded(err error) {
 }
 
 func reason(err error) string {
-	var promised *mvcc.PromisedError
+	var promised *disklog.PromisedError
 	switch {
 	case errors.Is(err, ErrBehind), errors.Is(err, ErrPurged):
 		return "behind"

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/pkg/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -165,7 +165,7 @@ func (c *cluster) stopFollowing(n *node) {
 func (c *cluster) checkEnd(n *node) {
 	c.t.Helper()
 	err := c.follows[n].err
-	var promised *mvcc.PromisedError
+	var promised *disklog.PromisedError
 	code := status.Code(errors.Unwrap(err))
 	if errors.Is(err, context.Canceled) || errors.As(err, &promised) || code == codes.Unavailable || code == codes.FailedPrecondition || code == codes.Canceled {
 		return

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -39,8 +40,8 @@ type node struct {
 
 	// Set only while the node is Primary.
 	feed  *Feed
-	w     *mvcc.Working
-	stamp mvcc.Stamp
+	w     *keyspace.Working
+	stamp keyspace.Stamp
 	count int
 }
 
@@ -88,7 +89,7 @@ func (n *node) term(e record.Epoch) *Feed {
 	if _, err := w.Apply(&seal); err != nil {
 		n.t.Fatal(err)
 	}
-	n.w, n.stamp = w, mvcc.Stamp{Epoch: e, LeaderID: n.id, Now: testNow}
+	n.w, n.stamp = w, keyspace.Stamp{Epoch: e, LeaderID: n.id, Now: testNow}
 	n.store([]record.Record{seal})
 	n.publish()
 	n.hub.SkipTo(seal.Revision)

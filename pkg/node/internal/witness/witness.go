@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/kv/disklog"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
@@ -109,7 +110,7 @@ func signal(c chan struct{}) {
 }
 
 // hasHistory reports whether a node has any state to protect. A node without such state accepts every bucket.
-func hasHistory(m *memory, es mvcc.ElectionState) bool {
+func hasHistory(m *memory, es disklog.ElectionState) bool {
 	return m.HasJoined(es.Promised > 0, es.Tail.Revision > 0)
 }
 
@@ -130,7 +131,7 @@ func (w *Witness) load(ctx context.Context) error {
 		return err
 	}
 	if err := json.Unmarshal(data, &w.memory); err != nil {
-		return fmt.Errorf("%w: table lineage: %w", mvcc.ErrCorrupt, err)
+		return fmt.Errorf("%w: table lineage: %w", disklog.ErrCorrupt, err)
 	}
 	return nil
 }

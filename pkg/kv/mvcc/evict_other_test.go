@@ -1,7 +1,0 @@
-//go:build !linux
-
-package mvcc
-
-import "testing"
-
-func evict(t testing.TB, path string) { t.Logf("%s stays in the kernel's cache on this system", path) }
