@@ -22,7 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/history/restore"
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

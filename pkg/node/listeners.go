@@ -12,9 +12,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // Listeners configures a node's client listeners, which it has in addition to its client port. They apply etcd's access

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/history/query"
 	"github.com/netsy-io/netsy/pkg/history/replay"
 	"github.com/netsy-io/netsy/pkg/history/undo"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/record"

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/netsy-io/netsy/pkg/history/replay"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

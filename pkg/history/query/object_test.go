@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 func stored(apiVersion, kind string, fields ...[]byte) []byte {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

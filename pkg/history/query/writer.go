@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 
 	"github.com/netsy-io/netsy/pkg/history/query"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 )
 
 // content is a digest of all that a user can edit in a Kubernetes object. It is zero for any other value, and for an

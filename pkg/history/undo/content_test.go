@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 // stored encodes an object as protobuf, given the fields of its metadata after the UID, and its other fields.

@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/history/query"
 	"github.com/netsy-io/netsy/pkg/history/replay"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/history/query"
 	"github.com/netsy-io/netsy/pkg/history/replay"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 )
 
 // A Deletion describes the keys that one command deleted, and those that Kubernetes removed as a result.

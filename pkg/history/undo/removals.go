@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/history/query"
 	"github.com/netsy-io/netsy/pkg/history/replay"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

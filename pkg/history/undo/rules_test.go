@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 // TestDecide tries every pair of versions with every option. An existing key is modified only if the matching option is

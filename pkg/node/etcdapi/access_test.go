@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // asUser returns a TLS configuration whose certificate has a user's common name, but no Netsy identity.

@@ -11,8 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/kv/lease"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/primary"
 )
 

@@ -29,7 +29,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/netsy-io/netsy/pkg/kv/limit"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // gateway implements etcd's JSON gateway, with routes from the annotations in etcd's protocol, such as POST

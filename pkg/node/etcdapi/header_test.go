@@ -7,8 +7,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // headerOf wraps a call's results in a function that checks the error and returns the header.

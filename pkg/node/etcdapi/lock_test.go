@@ -14,8 +14,8 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // contest is the shared fixture of the Lock and Campaign tests.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // rpc is one method of etcd's API, known by its descriptor only.

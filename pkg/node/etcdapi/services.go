@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/pkg/kv/auth"
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // A rule returns nil if a caller may invoke an RPC. docs/users.md documents the rules.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/kube"
 	"github.com/netsy-io/netsy/pkg/kv/keyspace"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
 )
 
 // Nearly all writes of an idle Kubernetes cluster are heartbeats, for which nobody waits. While each

@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/netsy-io/netsy/pkg/kv/lockpb"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
 // Netsy defines the Lock and Election services itself. It derives the descriptors from its messages' tags, so this test

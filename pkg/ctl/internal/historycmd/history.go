@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
 	"github.com/netsy-io/netsy/pkg/history/query"
 	"github.com/netsy-io/netsy/pkg/history/replay"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 )
 
 // History declares netsyctl history.

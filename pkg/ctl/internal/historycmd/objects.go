@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/ctl/internal/past"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/table"
 	"github.com/netsy-io/netsy/pkg/history/query"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
+	"github.com/netsy-io/netsy/pkg/kube"
 )
 
 // These helpers parse object arguments and print changed fields for the history, get, diff and undo commands.

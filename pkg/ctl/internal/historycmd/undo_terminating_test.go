@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 

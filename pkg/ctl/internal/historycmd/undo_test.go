@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/ctl"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/historycmd"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 func TestLeaseDuration(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 func TestCompressed(t *testing.T) {

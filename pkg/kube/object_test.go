@@ -12,8 +12,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/kube"
-	"github.com/netsy-io/netsy/pkg/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/kube"
+	"github.com/netsy-io/netsy/pkg/kube/kubetest"
 )
 
 var pod = kubetest.Object{
