@@ -61,7 +61,7 @@ func Probe(ctx context.Context, s Store) error {
 	if err := p.ordered(); err != nil {
 		return err
 	}
-	return p.listsPastDeleted()
+	return p.checkListingAfterDeletes()
 }
 
 // Recheck is for a short job on a store that has passed Probe in another process. With an eighth of
@@ -263,11 +263,12 @@ func (p *probe) ordered() error {
 	return nil
 }
 
-// listsPastDeleted deletes the first half of the scratch objects and requests a page of one key. A versioned store may
-// count deleted objects against the page size and end the listing early.
-func (p *probe) listsPastDeleted() error {
+// checkListingAfterDeletes refuses a store whose listing can end early. A versioned store may count the markers of deleted
+// objects against a page's size, and then call the empty page the last one. A node would take that for the end of the log.
+// So the probe deletes the first half of its scratch objects, and asks for one key: it must get the first of the second half.
+func (p *probe) checkListingAfterDeletes() error {
 	if p.delete(p.ctx, 0, races) != nil {
-		return p.ctx.Err() // a process may run without the permission to delete
+		return p.ctx.Err() // nil unless cancelled: a process without the permission to delete skips this check
 	}
 	p.from = races
 	page, err := withRetries(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, "", 1) })
