@@ -65,9 +65,17 @@ func Repeat(ctx context.Context) context.Context { return context.WithValue(ctx,
 
 type dateKey struct{}
 
-// OnDate returns a context whose requests pass the time of each response, by the server's clock, to f.
+// OnDate returns a context whose requests pass the time of each response, by the server's clock, to f. The functions of
+// earlier calls for ctx get it too, so that a layer which wraps a store doesn't hide the time from its caller.
 func OnDate(ctx context.Context, f func(time.Time)) context.Context {
-	return context.WithValue(ctx, dateKey{}, f)
+	earlier, ok := ctx.Value(dateKey{}).(func(time.Time))
+	if !ok {
+		return context.WithValue(ctx, dateKey{}, f)
+	}
+	return context.WithValue(ctx, dateKey{}, func(date time.Time) {
+		f(date)
+		earlier(date)
+	})
 }
 
 func (t *Transport) send(r *http.Request, timeout time.Duration) (*http.Response, error) {

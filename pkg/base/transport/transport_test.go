@@ -181,3 +181,19 @@ func TestSocketBufferHidesNoStall(t *testing.T) {
 		t.Errorf("got %v, want a stall while sending", err)
 	}
 }
+
+func TestEachListenerGetsTheDate(t *testing.T) {
+	testutil.Bubble(t, func(t *testing.T) {
+		said := time.Date(2031, 2, 3, 4, 5, 6, 0, time.UTC)
+		tr, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Date", said.Format(http.TimeFormat)) })
+		var caller, wrapper time.Time
+		ctx := OnDate(OnDate(t.Context(), func(date time.Time) { caller = date }), func(date time.Time) { wrapper = date })
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://bucket/", nil)
+		testutil.Must(t, err)
+		resp, err := tr.RoundTrip(req)
+		testutil.Must(t, err)
+		testutil.Must(t, resp.Body.Close())
+		testutil.Equal(t, "the caller's date", caller, said)
+		testutil.Equal(t, "the wrapper's date", wrapper, said)
+	})
+}
