@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -79,7 +80,7 @@ type modelNode struct {
 	promises         int                // number of PrepareEpoch calls answered
 	forgets          bool               // answers PrepareEpoch without promising
 	leaving          bool               // reports a graceful shutdown
-	tooOld           bool               // runs a release before 0.6.0
+	tooOld           bool               // runs a release before 0.11.0
 	stuck            bool               // neither answers nor sends heartbeats, like a crashed host
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
 	steppedDown      *peerpb.Resignation
@@ -125,8 +126,11 @@ func (n *modelNode) register() error {
 	n.b.mu.Lock()
 	n.starts++
 	doc := registry.Node{
-		NodeID: n.id, Incarnation: n.incarnation, StartCount: n.starts, Version: "test",
+		NodeID: n.id, Incarnation: n.incarnation, StartCount: n.starts, Version: "test", Protocol: protocol.Current,
 		ClientURLs: []string{"https://" + n.id + ":2378"}, PeerURLs: []string{"https://" + n.addr},
+	}
+	if n.tooOld {
+		doc.Protocol = protocol.Oldest - 1
 	}
 	n.b.mu.Unlock()
 	// Each process has its own Registry.
@@ -172,12 +176,7 @@ func (n *modelNode) stateLocked() *peerpb.NodeState {
 
 // following returns an epoch that is neither the cluster's nor 0, because the bed has no replication. So a model node
 // neither vouches for a silent Primary nor hastens its replacement.
-func (n *modelNode) following() *int64 {
-	if n.tooOld {
-		return nil
-	}
-	return new(int64(-1))
-}
+func (n *modelNode) following() *int64 { return new(int64(-1)) }
 
 // activateLocked ends the preflight: the seal is the node's last record.
 func (n *modelNode) activateLocked() {

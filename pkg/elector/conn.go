@@ -126,6 +126,9 @@ func (c *conn) session(ctx context.Context) error {
 	c.leader.mu.Lock()
 	reg := c.reg
 	c.leader.mu.Unlock()
+	if reg.Protocol.TooOld() { // without a connection, the node neither votes nor leads
+		return errTooOld
+	}
 	addr := reg.PeerAddress()
 	client, closer, err := c.leader.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
 	if err != nil {
@@ -174,12 +177,8 @@ func (c *conn) session(ctx context.Context) error {
 
 var (
 	errSilent = errors.New("too many heartbeats missed")
-	errTooOld = errors.New("the node runs a release before 0.6.0, and is left out: upgrade it")
+	errTooOld = errors.New("the node last ran a release before 0.11.0, and is left out until it is upgraded")
 )
-
-// tooOld reports whether a state comes from a node below protocol.Oldest, which omits this field. The elector takes no
-// heartbeat and no answer from such a node, so it neither votes nor leads.
-func tooOld(s *peerpb.NodeState) bool { return s.FollowingEpoch == nil }
 
 // registerLocked updates the node's registration. A new start or incarnation counts as contact with the node.
 func (c *conn) registerLocked(n registry.Node) (changed bool) {
@@ -199,9 +198,6 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	defer l.mu.Unlock()
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
 		return nil, fmt.Errorf("the heartbeat is from node %q, not from %q: check advertise addresses", s.GetNodeId(), c.id)
-	}
-	if tooOld(s) {
-		return nil, errTooOld
 	}
 	old, now := c.state, time.Now()
 	if c.endsSilence(s) {
@@ -336,9 +332,6 @@ func (c *conn) ask(ctx context.Context, timeout time.Duration, call func(context
 	}
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
 		return nil, fmt.Errorf("elector: asked %s, and %q answers", c.id, s.GetNodeId())
-	}
-	if tooOld(s) {
-		return nil, fmt.Errorf("elector: asking %s: %w", c.id, errTooOld)
 	}
 	return s, nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,11 +22,12 @@ func (b *bed) three() (n1, n2, n3 *modelNode) {
 	return n1, n2, n3
 }
 
-// A node of a release before 0.6.0 is neither asked for a promise nor elected, although it has the newest record.
+// A node of a release before 0.11.0 is neither asked for a promise nor elected, although it has the newest record.
 func TestOldNodeIsLeftOut(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, _, _ := b.three()
 		n1.set(func() { n1.tooOld = true })
+		testutil.Must(t, n1.register())
 		defer b.elector("e1").stop(t)
 		elected := b.awaitActiveAbove(0)
 		n1.set(func() {

@@ -46,7 +46,7 @@ func TestUsersGoBothWays(t *testing.T) {
 			check(t, got.Apply(&back[i]))
 		}
 	}
-	if !got.Enabled() || got.Revision() != 9 || got.CanSign() || !reflect.DeepEqual(got.Users(), want.Users()) ||
+	if !got.Enabled() || got.Revision() != 9 || got.HasSecret() || !reflect.DeepEqual(got.Users(), want.Users()) ||
 		!proto.Equal(got.User("joe"), want.User("joe")) || !proto.Equal(got.User("root"), want.User("root")) || !proto.Equal(got.Role("r"), want.Role("r")) {
 		t.Errorf("%+v became %+v", want, got)
 	}

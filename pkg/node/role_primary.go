@@ -66,7 +66,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Settings: n.o.Settings(), Live: n.o.Settings,
 		Alone: n.alone, LogOnly: n.witness.Moving, Unfit: n.health.LosesVote, Duty: n.o.WhilePrimary,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
-		LoadMetrics: n.meters.loading, NeedsSignedTokens: n.needsSignedTokens, RenewableLeases: n.o.API.Profile == etcdapi.ProfileEtcd,
+		LoadMetrics: n.meters.loading, RenewableLeases: n.o.API.Profile == etcdapi.ProfileEtcd,
 	}
 	term, err := primary.Start(ctx, cfg)
 	n.healer.NoteLoad(err)

@@ -2,11 +2,8 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
-	"github.com/netsy-io/netsy/pkg/bucket/protocol"
-	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -84,13 +81,6 @@ func (n *Node) runRoles(serving, following context.Context) error {
 			q.done <- n.adopt(following, q)
 		}
 	}
-}
-
-// needsSignedTokens reports whether a registered node accepts only signed tokens. A damaged registration, or that of a
-// node that is too old to join, doesn't count: it would keep the signing secret in the bucket for ever.
-func (n *Node) needsSignedTokens(ctx context.Context) (bool, error) {
-	nodes, _, err := n.registry.NewNodeList().Refresh(ctx)
-	return slices.ContainsFunc(nodes, func(other registry.Node) bool { return other.Protocol == protocol.V4 }), err
 }
 
 // isNewTerm reports whether the cluster state cs names a Primary, while the previous state had no Primary or a

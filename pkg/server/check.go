@@ -17,7 +17,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
-	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -261,24 +260,14 @@ func (c *checks) others(ctx context.Context) {
 	}
 }
 
-// userless reports the client certificates that have no user although Auth is on. Only upgraded nodes can name them.
-// While older nodes still serve those clients, it is a failure: upgrading the last one would lock them out.
+// userless warns of the client certificates that nodes have refused, because Auth is on and no user has their name.
 func (c *checks) userless(asked []clusterview.Asked) {
 	var names []string
-	exempted := false
 	for _, a := range asked {
 		names = append(names, a.Answer.GetClients().GetWithoutUser()...)
-		exempted = exempted || (a.Answer.GetUsers().GetEnabled() && a.Registered.Protocol < protocol.V5)
 	}
 	slices.Sort(names)
-	names = slices.Compact(names)
-	switch {
-	case len(names) > 0 && exempted:
-		c.note("client certificates", fmt.Errorf("upgraded nodes refuse %q, because Auth is on. %s", names, findings.GiveAUser))
-	case len(names) > 0:
+	if names = slices.Compact(names); len(names) > 0 {
 		fmt.Fprintf(c.out, "warning client certificates: the nodes refuse %q, because Auth is on. %s\n", names, findings.GiveAUser)
-	case exempted:
-		fmt.Fprintf(c.out, "warning client certificates: Auth is on, so after the upgrade each one needs a user, also kube-apiserver's. "+
-			"netsyctl top lists the clients that write. %s\n", findings.GiveAUser)
 	}
 }

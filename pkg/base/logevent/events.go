@@ -63,7 +63,7 @@ const (
 	// PeersElsewhere: A new node running as etcd is waiting, because members of --initial-cluster are running without
 	// using its bucket.
 	PeersElsewhere = "peers_elsewhere"
-	// OldNode: The process waits, because a node of a release before 0.6.0 is running.
+	// OldNode: The process waits, because a node of a release before 0.11.0 is running.
 	OldNode = "old_node"
 	// PeerUnreachable: This node is still joining or isn't ready, and hasn't reached another node for 3 s. Logged once for each outage of that node.
 	PeerUnreachable = "peer_unreachable"

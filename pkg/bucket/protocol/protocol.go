@@ -5,17 +5,19 @@
 // lower one is registered.
 package protocol
 
-// Version is 0 for releases up to 0.5.0, which register none. Several releases may have the same version.
+// Version is 0 for releases up to 0.5.0, which register none, and 4 for those up to 0.10.0. Several releases may have
+// the same version.
 type Version int
 
 const (
-	// V4 is the version of 0.6.0 to 0.10.0.
-	V4 Version = 4
-	// V5 accepts the tokens whose hash is recorded, and treats a client certificate as its user.
+	// V5 is the version since 0.11.0. It accepts the tokens whose hash is recorded, and treats a client certificate as its user.
 	V5 Version = 5
 
-	// Oldest is the lowest version of a node that can run in one cluster with this release.
-	Oldest = V4
+	// Oldest is the lowest version that can run in one cluster with this release.
+	Oldest = V5
 	// Current is the version of this release.
 	Current = V5
 )
+
+// TooOld reports whether a process of version v can't run in one cluster with this release.
+func (v Version) TooOld() bool { return v < Oldest }

@@ -2,15 +2,13 @@ package restore
 
 import (
 	"testing"
-	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
-	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Whoever has read a backup of 0.10.0 can sign root's token. A restored cluster must refuse it from its first request on.
-func TestRestoreEndsSignedTokens(t *testing.T) {
+// Whoever has read a backup of 0.10.0 knows its signing secret, so a restored history must not have it.
+func TestRestoreDropsTheSigningSecret(t *testing.T) {
 	b := historyOf(t, grants{enabled: true, password: "hash"})
 	for i := range b.Recs {
 		if r := b.Recs[i]; string(r.Key) == record.AuthKey {
@@ -20,15 +18,12 @@ func TestRestoreEndsSignedTokens(t *testing.T) {
 		}
 	}
 	b.Flush()
-	source, now := stateOf(t, b.Recs), time.Now()
-	signed := &auth.Caller{Token: source.SignedToken("app", now, auth.TokenTTL)}
-	testutil.Must(t, source.Access(signed, now).Some())
+	source := stateOf(t, b.Recs)
+	testutil.Equal(t, "the source has a secret", source.HasSecret(), true)
 
 	_, _, _, recs := begun(t, Options{Source: b.Store, Target: Target{Revision: 3}, Jump: true})
 	restored := stateOf(t, recs)
-	if restored.Access(signed, now).Some() == nil {
-		t.Error("the restored cluster accepts a token with the source's signature")
-	}
+	testutil.Equal(t, "the restored history has a secret", restored.HasSecret(), false)
 	testutil.Equal(t, "Auth is on", restored.Enabled(), true)
 	testutil.Equal(t, "the user remains", restored.SamePassword(source, "app"), true)
 }

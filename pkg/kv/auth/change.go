@@ -24,13 +24,13 @@ type change struct {
 }
 
 // Change returns the records that apply the single request in r, or none if it changes nothing. It fails with etcd's
-// errors. secret is a fresh signing secret for AuthEnable, or nil if no node needs one.
-func (s *State) Change(r *pb.InternalRaftRequest, secret []byte) ([]record.Record, error) {
+// errors.
+func (s *State) Change(r *pb.InternalRaftRequest) ([]record.Record, error) {
 	c := &change{State: s}
 	var err error
 	switch {
 	case r.AuthEnable != nil:
-		return c.enable(secret)
+		return c.enable()
 	case r.AuthDisable != nil:
 		if !s.head.Enabled {
 			return nil, nil
@@ -102,18 +102,17 @@ func (c *change) putRole(r *authpb.Role) error {
 	return err
 }
 
-// enable turns Auth on. As in etcd, that doesn't increment the auth revision. If Auth is on already, it only adds a
-// missing signing secret, which is how an older node asks for one.
-func (c *change) enable(secret []byte) ([]record.Record, error) {
+// enable turns Auth on. As in etcd, that doesn't increment the auth revision.
+func (c *change) enable() ([]record.Record, error) {
 	switch root := c.users[Root]; {
-	case c.head.Enabled && (c.CanSign() || secret == nil):
+	case c.head.Enabled:
 		return nil, nil
 	case root == nil:
 		return nil, rpctypes.ErrGRPCRootUserNotExist
 	case !slices.Contains(root.Roles, Root):
 		return nil, rpctypes.ErrGRPCRootRoleNotExist
 	}
-	c.setHead(head{Enabled: true, Revision: c.head.Revision, EnabledAt: c.head.Revision, Secret: secret})
+	c.setHead(head{Enabled: true, Revision: c.head.Revision, EnabledAt: c.head.Revision})
 	return c.records, nil
 }
 

@@ -14,8 +14,8 @@ func TestNames(t *testing.T) {
 	for name, want := range map[string]codes.Code{
 		"café": codes.OK, longest: codes.OK, "caf\xe9": codes.InvalidArgument, longest + "n": codes.InvalidArgument,
 	} {
-		_, user := New().Change(&pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}}, nil)
-		_, role := New().Change(&pb.InternalRaftRequest{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: name}}, nil)
+		_, user := New().Change(&pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
+		_, role := New().Change(&pb.InternalRaftRequest{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: name}})
 		for what, err := range map[string]error{"user": user, "role": role, "common name": (&Caller{Name: name}).Check()} {
 			if status.Code(err) != want {
 				t.Errorf("%s %.10q of %d bytes: %v, want %v", what, name, len(name), err, want)

@@ -61,13 +61,6 @@ func (s *State) SamePassword(other *State, user string) bool {
 	return a != nil && b != nil && bytes.Equal(a.Password, b.Password)
 }
 
-// HasRecorded reports whether a token has a record, which may have expired.
-func (s *State) HasRecorded(token string) bool {
-	t, _ := parseToken(token)
-	_, expiry := s.lookUp(t)
-	return expiry != 0
-}
-
 // Fresh reports whether a token is valid, and was issued less than RenewAfter ago.
 func (s *State) Fresh(token string, now time.Time) bool {
 	t, _ := parseToken(token)

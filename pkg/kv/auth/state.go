@@ -42,7 +42,7 @@ type head struct {
 	Enabled   bool   `json:"enabled"`
 	Revision  uint64 `json:"revision"`             // etcd's auth_revision, which counts changes
 	EnabledAt uint64 `json:"enabled_at,omitempty"` // the auth_revision since which tokens count
-	Secret    []byte `json:"secret,omitempty"`     // signs tokens for older nodes; see signed.go
+	Secret    []byte `json:"secret,omitempty"`     // only in old histories; see secret.go
 }
 
 // New returns an empty State.

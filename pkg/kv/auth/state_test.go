@@ -20,7 +20,7 @@ import (
 
 // do applies a request to s at the next revision, as a Primary does, and returns its records.
 func do(t interface{ Fatal(...any) }, s *State, r *pb.InternalRaftRequest) ([]record.Record, error) {
-	recs, err := s.Change(r, nil)
+	recs, err := s.Change(r)
 	last := record.Revision(0)
 	for _, k := range s.rows {
 		last = max(last, k.ModRevision)
@@ -148,7 +148,7 @@ func TestChanges(t *testing.T) {
 	if got := s.Users(); !slices.Equal(got, []string{"joe", "root"}) || len(s.Roles()) > 0 || !s.Enabled() {
 		t.Errorf("users %v, roles %v, enabled %t", got, s.Roles(), s.Enabled())
 	}
-	_, err := s.Change(&pb.InternalRaftRequest{}, nil)
+	_, err := s.Change(&pb.InternalRaftRequest{})
 	if err == nil {
 		t.Error("an unknown change was made")
 	}
@@ -268,7 +268,7 @@ func TestRecordsSufficeForNoLogin(t *testing.T) {
 			t.Errorf("%s is root's token", forged)
 		}
 	}
-	if s.CanSign() || s.owner(text, now) == nil {
+	if s.HasSecret() || s.owner(text, now) == nil {
 		t.Errorf("want no signing secret, and a valid token: %+v", s)
 	}
 }
@@ -292,27 +292,16 @@ func TestLoginIsOvertaken(t *testing.T) {
 	}
 }
 
-// The tokens of 0.10.0 are issued, accepted and renewed for as long as there is a signing secret, and no longer.
-func TestSignedTokens(t *testing.T) {
+// A token that 0.10.0 has signed is refused, even while the history still has the secret.
+func TestSigningSecret(t *testing.T) {
 	const released = "am9l.1800003600.CndTikBRehsv_XrrdIbPeP02NaBOqR63BI6ipdGFQYE" // what 0.10.0 issues in this state
 	s, at := withJoe(t), time.Unix(1_800_000_000, 0)
-	recs, err := s.Change(enable, []byte("secret"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	commit(t, s, recs)
-	if got := s.SignedToken("joe", at, TokenTTL); got != released {
-		t.Errorf("got %s, want %s", got, released)
-	}
-	use(t, s, released, at.Add(RenewAfter))
-	if s.expiries["am9l.1800003600"] == 0 || s.owner(released, at.Add(TokenTTL)) == nil {
-		t.Errorf("the token wasn't renewed as 0.10.0 does it: %v", s.expiries)
+	s.head.Secret = []byte("secret")
+	if s.owner(released, at) != nil {
+		t.Error("a signed token is accepted")
 	}
 	revision := s.Revision()
 	commit(t, s, s.DropSecret())
-	if s.owner(released, at) != nil || s.owner(s.SignedToken("joe", at, TokenTTL), at) != nil {
-		t.Error("a signed token outlives the secret")
-	}
 	if !s.Enabled() || s.Revision() != revision || s.DropSecret() != nil {
 		t.Errorf("want only the secret gone: %+v", s.head)
 	}
@@ -343,14 +332,13 @@ func FuzzToken(f *testing.F) {
 	s := New()
 	s.head = head{Enabled: true, Secret: []byte("secret")}
 	s.users["u"] = &authpb.User{Name: []byte("u"), Password: []byte("p")}
-	recorded, signed := login(f, s, "u", now, TokenTTL), s.SignedToken("u", now, TokenTTL)
+	recorded := login(f, s, "u", now, TokenTTL)
 	f.Add(recorded)
-	f.Add(signed)
-	f.Add("dY" + signed[2:]) // another spelling of the name in base64
+	f.Add("dY" + recorded[2:]) // another spelling of the name in base64
 	f.Add("..")
 	f.Add("dQ.9999999999.")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, _ := parseToken(text); s.owner(text, now) != nil && got.String() != recorded && got.String() != signed {
+		if got, _ := parseToken(text); s.owner(text, now) != nil && got.String() != recorded {
 			t.Fatalf("%q is good", text)
 		}
 	})

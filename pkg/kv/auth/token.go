@@ -21,8 +21,8 @@ import (
 // TokenTTL is the default lifetime of a token after its issue or renewal.
 const TokenTTL = time.Hour
 
-// SecretBytes is the length of a token's secret, and of the signing secret.
-const SecretBytes = 32
+// secretBytes is the length of a token's secret.
+const secretBytes = 32
 
 // errNoPassword has the same code and message as in etcd.
 var errNoPassword = status.Error(codes.Unknown, "auth: authentication failed, password was given for no password user")
@@ -49,14 +49,9 @@ func (s *State) CheckPassword(user, password string) error {
 // NewToken returns a token with a random secret. It is valid once the records of State.Login are applied. ttl must be a
 // whole number of seconds.
 func NewToken(user string, now time.Time, ttl time.Duration) string {
-	return token{user: user, until: now.Add(ttl).Unix(), ttl: ttl, secret: NewSecret()}.String()
-}
-
-// NewSecret returns SecretBytes random bytes.
-func NewSecret() []byte {
-	secret := make([]byte, SecretBytes)
+	secret := make([]byte, secretBytes)
 	rand.Read(secret) // rand.Read never fails
-	return secret
+	return token{user: user, until: now.Add(ttl).Unix(), ttl: ttl, secret: secret}.String()
 }
 
 // token is a parsed token.
@@ -64,7 +59,7 @@ type token struct {
 	user   string
 	until  int64         // the expiry time at its issue, in Unix seconds
 	ttl    time.Duration // part of the token, so that every node renews it by the same amount, whatever its own settings
-	secret []byte        // random, or a signature (see signed.go)
+	secret []byte        // random
 }
 
 func (t token) String() string {
@@ -108,10 +103,6 @@ func (s *State) lookUp(t token) (id string, expiry int64) {
 	u := s.users[t.user]
 	if u == nil || len(u.Password) == 0 {
 		return "", 0
-	}
-	if s.hasSigned(t, u) {
-		id = idPrefix(t.user) + strconv.FormatInt(t.until, 10)
-		return id, max(t.until, s.expiries[id])
 	}
 	// A reader of the bucket sees the id, but can't compute the token's secret from it. The id changes with the password,
 	// and whenever Auth is enabled, so that the token then has no record any more.

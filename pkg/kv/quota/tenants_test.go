@@ -40,7 +40,7 @@ func newWorld(t interface{ Fatal(...any) }, roles ...string) *world {
 }
 
 func (w *world) change(t interface{ Fatal(...any) }, r *pb.InternalRaftRequest) {
-	recs, err := w.users.Change(r, []byte("secret"))
+	recs, err := w.users.Change(r)
 	if err != nil {
 		t.Fatal(r, err)
 	}

@@ -2,7 +2,6 @@ package etcdapi
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -27,15 +26,9 @@ type lastLogin struct {
 	token string
 }
 
-// errNoSigningSecret means that the Primary is too old to record a login, and that the state has no secret to sign with.
-var errNoSigningSecret = errors.New("the Primary accepts only signed tokens")
-
 // issueToken returns a token for a user whose password is right in the state checked. A new token takes a write, so the
 // user's logins share one for auth.RenewAfter.
 func (s *Server) issueToken(ctx context.Context, checked *auth.State, user string) (string, error) {
-	if checked.CanSign() {
-		return checked.SignedToken(user, time.Now(), s.o.Logins.tokenTTL()), nil
-	}
 	entry, _ := s.lastLogins.LoadOrStore(user, &lastLogin{turn: make(chan struct{}, 1)})
 	last := entry.(*lastLogin)
 	select {
@@ -51,10 +44,6 @@ func (s *Server) issueToken(ctx context.Context, checked *auth.State, user strin
 	token := auth.NewToken(user, time.Now(), s.o.Logins.tokenTTL())
 	if err := s.administer(ctx, checked.LoginRequest(user, token)); err != nil {
 		return "", err
-	}
-	// A node publishes a write before it answers it.
-	if local := s.users(ctx, false); local.Enabled() && !local.HasRecorded(token) {
-		return "", errNoSigningSecret
 	}
 	last.token = token
 	return token, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -94,12 +93,6 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		return nil, err
 	}
 	token, err := s.issueToken(ctx, sn.Auth(), r.Name)
-	if errors.Is(err, errNoSigningSecret) {
-		if _, err := s.AuthEnable(auth.WithCaller(ctx, auth.Trusted), &pb.AuthEnableRequest{}); err != nil { // creates the secret
-			return nil, err
-		}
-		return s.Authenticate(ctx, r)
-	}
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}

@@ -13,25 +13,28 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // TestStreamOutlivesToken: a client sends its token once, when it opens the stream, and adds watches for days.
 func TestStreamOutlivesToken(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		users := auth.New()
-		change := func(r *pb.InternalRaftRequest) {
-			recs, err := users.Change(r, []byte("secret"))
+		apply := func(recs []record.Record, err error) {
 			must(t, err)
 			users = users.Clone()
 			for i := range recs {
 				must(t, users.Apply(&recs[i]))
 			}
 		}
+		change := func(r *pb.InternalRaftRequest) { apply(users.Change(r)) }
 		change(&pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: auth.Root, HashedPassword: "b2xk"}})
 		change(&pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: auth.Root, Role: auth.Root}})
 		change(&pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}})
 		s := NewWatchServer(WatchOptions{Users: func(context.Context, bool) *auth.State { return users }})
-		ctx := auth.WithCaller(t.Context(), &auth.Caller{Token: users.SignedToken(auth.Root, time.Now(), auth.TokenTTL)})
+		token := auth.NewToken(auth.Root, time.Now(), auth.TokenTTL)
+		apply(users.Login(users.LoginRequest(auth.Root, token).Authenticate, time.Now()))
+		ctx := auth.WithCaller(t.Context(), &auth.Caller{Token: token})
 		create := &pb.WatchCreateRequest{Key: []byte("k")}
 
 		old := s.watchedBy(ctx)
@@ -49,8 +52,8 @@ func TestStreamOutlivesToken(t *testing.T) {
 	})
 }
 
-// A token can end under a stream whose watches are quiet: when the last node of 0.10.0 is upgraded, or during a long
-// outage. The client must then be made to log in again, or each of its new watches would be refused.
+// A token can end under a stream whose watches are quiet, as during a long outage. The client must then be made to log
+// in again, or each of its new watches would be refused.
 func TestNewWatchEndsAStreamThatLostItsToken(t *testing.T) {
 	inBubble(t, watch.Options{}, func(b *bubble) {
 		n, stream := b.node(), b.hub.NewStream()

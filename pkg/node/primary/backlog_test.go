@@ -116,7 +116,6 @@ func TestReservationExtendsAnOutage(t *testing.T) {
 func TestRequestsDuringAnOutage(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		_, m, _ := inOutage(t)
-		m.term.cfg.NeedsSignedTokens = func(ctx context.Context) (bool, error) { <-ctx.Done(); return false, ctx.Err() }
 		if _, err := m.term.GrantLease(within(t), &pb.LeaseGrantRequest{TTL: 600}); err != nil {
 			t.Errorf("the cluster's first lease: %v", err)
 		}

@@ -101,8 +101,6 @@ type Config struct {
 
 	// RenewableLeases makes leases work as etcd's, for which they need records. Otherwise, a lease's id describes it.
 	RenewableLeases bool
-	// NeedsSignedTokens, if set, reads from the bucket whether a registered node accepts only signed tokens.
-	NeedsSignedTokens func(context.Context) (bool, error)
 
 	// SlotTimeout is how long the object log may accept nothing before the start fails with ErrStorageUnavailable, or an
 	// active term counts as stalled.
@@ -132,9 +130,6 @@ func (c *Config) logOnly() bool { return c.LogOnly != nil && c.LogOnly() }
 func (c *Config) complete() {
 	if c.Settings == (Settings{}) {
 		c.Settings = BareSettings()
-	}
-	if c.NeedsSignedTokens == nil {
-		c.NeedsSignedTokens = func(context.Context) (bool, error) { return false, nil }
 	}
 	if c.beforeStage == nil {
 		c.beforeStage = func(context.Context) {}

@@ -32,69 +32,26 @@ func (u *users) recordToken(ctx context.Context, r *pb.InternalAuthenticateReque
 	return u.cfg.Store.Snapshot().Revision(), err
 }
 
-// signingSecret returns a new secret if a registered node accepts only signed tokens, and otherwise nil.
-//
-// Auth must be able to start while the bucket is away, so it then starts without a secret. A node that needs one asks
-// by enabling Auth again. That request must fail instead, or the node would repeat it without a pause.
-func (u *users) signingSecret(ctx context.Context) ([]byte, error) {
-	starting := !u.cfg.Store.Snapshot().Auth().Enabled()
-	if starting {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, u.cfg.Replication.QuorumTimeout)
-		defer cancel()
-	}
-	switch needed, err := u.cfg.NeedsSignedTokens(ctx); {
-	case err != nil && !starting:
-		return nil, err
-	case err != nil || !needed:
-		return nil, nil
-	}
-	return auth.NewSecret(), nil
-}
+// dropSecretPause is the wait after a failed attempt to remove the signing secret.
+const dropSecretPause = 10 * time.Second
 
-// noteSigningSecret wakes dropSigningSecret.
-func (u *users) noteSigningSecret() {
-	select {
-	case u.secretAdded <- struct{}{}:
-	default:
-	}
-}
-
-// signingCheckInterval is how often the Primary reads the nodes' versions while there is a signing secret.
-const signingCheckInterval = 10 * time.Second
-
-// dropSigningSecret removes the signing secret as soon as no registered node needs it. Until then, anyone who can read
-// the bucket or a backup can compute root's token.
+// dropSigningSecret removes the secret with which an old release signed tokens. See auth.State.DropSecret.
 func (u *users) dropSigningSecret(ctx context.Context) {
-	if u.cfg.Store.Snapshot().Auth().CanSign() {
-		u.noteSigningSecret()
+	if !u.cfg.Store.Snapshot().Auth().HasSecret() {
+		return
 	}
 	for {
-		select {
-		case <-ctx.Done():
+		_, err := u.term.proposeUncharged(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
+			ch, err := w.ChangeAuth(w.Auth().DropSecret(), s)
+			return nil, ch, err
+		})
+		if err == nil {
+			break
+		}
+		if wait.For(ctx, dropSecretPause) != nil {
 			return
-		case <-u.secretAdded:
-		}
-		for !u.tryToDropSecret(ctx) {
-			if wait.For(ctx, signingCheckInterval) != nil {
-				return
-			}
 		}
 	}
-}
-
-// tryToDropSecret reports whether the secret is gone.
-func (u *users) tryToDropSecret(ctx context.Context) bool {
-	if needed, err := u.cfg.NeedsSignedTokens(ctx); err != nil || needed {
-		return false
-	}
-	dropped, err := u.term.proposeUncharged(ctx, nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
-		ch, err := w.ChangeAuth(w.Auth().DropSecret(), s)
-		return ch != nil, ch, err
-	})
-	if err == nil && dropped.(bool) {
-		u.cfg.Logger.Info("all nodes are upgraded, so the secret that signed tokens is gone, and clients with a password log in again",
-			"event", logevent.UsersChanged, "change", "DropSecret")
-	}
-	return err == nil
+	u.cfg.Logger.Info("the secret with which an old release signed tokens is gone, and clients with a password log in again",
+		"event", logevent.UsersChanged, "change", "DropSecret")
 }

@@ -1,9 +1,7 @@
 package primary
 
 import (
-	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,55 +9,28 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/kv/auth"
+	"github.com/netsy-io/netsy/pkg/kv/keyspace"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The signing secret exists while an old node is registered, or the bucket can't tell. It goes without any request,
-// also in a later term, and returns if a node is rolled back.
-func TestSigningSecretLastsAsLongAsOldNodes(t *testing.T) {
+// The first Primary of this version removes a stored signing secret without any request.
+func TestSigningSecretIsDropped(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
-		var old, away atomic.Bool
 		m := newWorld(t).machine("a")
-		m.tune = func(c *Config) {
-			c.NeedsSignedTokens = func(context.Context) (bool, error) {
-				if away.Load() {
-					return false, errors.New("the bucket is unavailable")
-				}
-				return old.Load(), nil
-			}
-		}
-		expect := func(when string, want bool) {
-			t.Helper()
-			time.Sleep(signingCheckInterval + time.Second)
-			if got := m.st.Snapshot().Auth().CanSign(); got != want {
-				t.Fatalf("%s: there is a secret: %t, want %t", when, got, want)
-			}
-		}
-		old.Store(true)
 		m.mustStart()
-		makeUsers(t, m)
-		expect("with an old node", true)
+		_, err := m.term.users.term.propose(trusted(t), nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
+			head := record.Record{Key: []byte(record.AuthKey), Value: []byte(`{"enabled":true,"revision":1,"secret":"c2VjcmV0"}`), Created: true, Version: 1}
+			ch, err := w.ChangeAuth([]record.Record{head}, s)
+			return nil, ch, err
+		})
+		testutil.Must(t, err)
+		testutil.Equal(t, "there is a secret, as in an old history", m.st.Snapshot().Auth().HasSecret(), true)
 		m.halt()
 		m.boot()
 		m.mustStart()
-		away.Store(true)
-		old.Store(false)
-		expect("without the bucket", true)
-		away.Store(false)
-		expect("after the upgrade", false)
-
-		askForSecret := &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}
-		old.Store(true)
-		away.Store(true)
-		if _, err := m.term.Administer(trusted(t), askForSecret); err == nil {
-			t.Error("a node's request for a secret succeeds without the bucket, and so without a secret")
-		}
-		away.Store(false)
-		if _, err := m.term.Administer(trusted(t), askForSecret); err != nil {
-			t.Fatal(err)
-		}
-		expect("after a login at a node that was rolled back", true)
-		old.Store(false)
-		expect("after the second upgrade", false)
+		time.Sleep(time.Second)
+		testutil.Equal(t, "there is a secret in the next term", m.st.Snapshot().Auth().HasSecret(), false)
+		testutil.Equal(t, "Auth is on", m.st.Snapshot().Auth().Enabled(), true)
 	})
 }
 

@@ -21,8 +21,7 @@ type users struct {
 	leases *leases
 	space  *throttle
 
-	tenants     quota.Tenants
-	secretAdded chan struct{} // wakes dropSigningSecret
+	tenants quota.Tenants
 }
 
 // userTerm is what users need from their term.
@@ -33,7 +32,7 @@ type userTerm interface {
 }
 
 func newUsers(cfg *Config, term userTerm, leases *leases, space *throttle) *users {
-	return &users{cfg: cfg, term: term, leases: leases, space: space, secretAdded: make(chan struct{}, 1)}
+	return &users{cfg: cfg, term: term, leases: leases, space: space}
 }
 
 // authorize returns an evaluator that checks permissions before it runs eval. It looks up the caller identified by ctx
@@ -73,24 +72,14 @@ func (u *users) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 	if err := u.leases.awaitIndexed(ctx); err != nil {
 		return 0, err
 	}
-	var secret []byte
-	if req.AuthEnable != nil {
-		var err error
-		if secret, err = u.signingSecret(ctx); err != nil {
-			return 0, err
-		}
-	}
 	rev, err := u.term.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
-		recs, err := w.Auth().Change(req, secret)
+		recs, err := w.Auth().Change(req)
 		if err != nil {
 			return nil, nil, err
 		}
 		ch, err := w.ChangeAuth(recs, s)
 		if err == nil && req.AuthUserDelete != nil {
 			u.leases.table.Disown(req.AuthUserDelete.Name)
-		}
-		if err == nil && secret != nil {
-			u.noteSigningSecret()
 		}
 		u.countTenants(w)
 		return w.Revision(), ch, err

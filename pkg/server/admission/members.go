@@ -61,32 +61,22 @@ func checkCA(ctx context.Context, members []member, prober Prober) error {
 
 // ErrOldNode means that a node or an elector is running whose release can't be in one cluster with this one. It would
 // ignore or misread what newer nodes record.
-var ErrOldNode = errors.New("a process of a release before 0.6.0 is running")
+var ErrOldNode = errors.New("a process of a release before 0.11.0 is running")
 
-// checkVersions returns ErrOldNode while another node, or the leading elector, is below protocol.Oldest and answers.
-//
-// It makes an exception if a node of this release answers too. The cluster has then been upgraded, and leaves the old
-// node out. Otherwise one forgotten machine would keep all others from restarting.
+// checkVersions returns ErrOldNode while another node, or the leading elector, is too old and answers. A stopped node's
+// registration blocks nothing, or a cluster that was stopped as a whole could never be upgraded.
 func checkVersions(ctx context.Context, members []member, p Process) error {
+	old := slices.DeleteFunc(slices.Clone(members), func(m member) bool { return !m.protocol.TooOld() })
 	// A lock that was just handed over states no protocol, so only an old node's registration makes an elector suspect.
-	if !slices.ContainsFunc(members, func(m member) bool { return m.role == roleNode && m.protocol < protocol.Oldest }) {
+	if !slices.ContainsFunc(old, func(m member) bool { return m.role == roleNode }) {
 		return nil
 	}
-	var old, upgraded []member
-	for _, m := range members {
-		switch isNode := m.role == roleNode; {
-		case isNode && m.id == p.Node.NodeID:
-		case m.protocol < protocol.Oldest:
-			old = append(old, m)
-		case isNode && m.protocol >= protocol.V5:
-			upgraded = append(upgraded, m)
-		}
-	}
+	old = slices.DeleteFunc(old, func(m member) bool { return m.role == roleNode && m.id == p.Node.NodeID })
 	m := firstLive(ctx, p.Prober, probeTimeout, old)
-	if m == nil || firstLive(ctx, p.Prober, probeTimeout, upgraded) != nil {
+	if m == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %s answers at %s. Stop all nodes and electors of that release, or upgrade them to 0.10.0 first",
+	return fmt.Errorf("%w: %s answers at %s. Upgrade all nodes and electors to 0.11.0 first, or stop all of the older ones",
 		ErrOldNode, m.name(), m.address)
 }
 

@@ -66,7 +66,7 @@ func TestCheckCA(t *testing.T) {
 
 // Only another node that is too old, and that answers, keeps a process from starting.
 func TestCheckVersions(t *testing.T) {
-	for _, version := range []protocol.Version{0, protocol.Oldest, protocol.Current, protocol.Current + 1} {
+	for _, version := range []protocol.Version{0, protocol.Oldest - 1, protocol.Oldest, protocol.Current, protocol.Current + 1} {
 		store := memstore.New(time.Now)
 		testutil.Must(t, registry.New(store, "c").RegisterNode(t.Context(), registry.Node{
 			NodeID: "n", Incarnation: "i", StartCount: 1, ClientURLs: []string{"https://n:1"}, PeerURLs: []string{"https://n:2"},
@@ -77,7 +77,7 @@ func TestCheckVersions(t *testing.T) {
 		for _, presence := range []identity.Presence{identity.Absent, identity.Trusted, identity.Stranger, identity.Refused} {
 			for _, self := range []string{"n", "other"} {
 				var want error
-				if version == 0 && presence != identity.Absent && self != "n" {
+				if version < protocol.Oldest && presence != identity.Absent && self != "n" {
 					want = ErrOldNode
 				}
 				p := Process{ClusterID: "c", Prober: presences{"n:2": presence}, Node: registry.Node{NodeID: self}}
@@ -89,31 +89,15 @@ func TestCheckVersions(t *testing.T) {
 	}
 }
 
-// An old elector keeps a process from starting as an old node does, but neither does so beside an upgraded node.
-func TestOldProcessBesideOthers(t *testing.T) {
-	for _, version := range []protocol.Version{protocol.V4, protocol.V5} {
-		store := nodeAndElector(t) // both are old
-		testutil.Must(t, registry.New(store, "c").RegisterNode(t.Context(), registry.Node{
-			NodeID: "u", Incarnation: "i", StartCount: 1, ClientURLs: []string{"https://u:1"}, PeerURLs: []string{"https://u:2"},
-			Protocol: version,
-		}))
-		for _, old := range []string{"n:2", "e:3"} {
-			for _, other := range []identity.Presence{identity.Absent, identity.Trusted} {
-				want := ErrOldNode
-				if version == protocol.V5 && other == identity.Trusted {
-					want = nil
-				}
-				p := Process{ClusterID: "c", Prober: presences{old: identity.Trusted, "u:2": other}}
-				if err := checkVersions(t.Context(), membersOf(t, store), p); !errors.Is(err, want) {
-					t.Errorf("%s answers, beside version %d with presence %d: got %v, want %v", old, version, other, err, want)
-				}
-			}
-		}
+func TestOldElector(t *testing.T) {
+	p := Process{ClusterID: "c", Prober: presences{"e:3": identity.Trusted}}
+	if err := checkVersions(t.Context(), membersOf(t, nodeAndElector(t)), p); !errors.Is(err, ErrOldNode) {
+		t.Errorf("an old elector answers, and the old node is stopped: got %v, want %v", err, ErrOldNode)
 	}
 }
 
 func TestHandedOverLockIsNoOldElector(t *testing.T) {
-	members := []member{{role: roleNode, id: "n", address: "n:2", protocol: protocol.V4}, {role: "the elector", id: "e", address: "e:3"}}
+	members := []member{{role: roleNode, id: "n", address: "n:2", protocol: protocol.Oldest}, {role: "the elector", id: "e", address: "e:3"}}
 	testutil.Must(t, checkVersions(t.Context(), members, Process{ClusterID: "c", Prober: presences{"e:3": identity.Trusted}}))
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/kv/quota"
@@ -94,8 +93,7 @@ func (v *View) addNodes(c *registry.Cluster, nodes []registry.Node, members regi
 	for _, n := range nodes {
 		known[n.Ref()] = true
 		v.Nodes = append(v.Nodes, Node{Registered: true, StartCount: n.StartCount, Version: n.Version, ClientURLs: n.ClientURLs, PeerURLs: n.PeerURLs,
-			NodeID: n.NodeID, Incarnation: n.Incarnation, sleeps: n.Sleeps, ListenerURLs: n.ListenerURLs, PlainText: n.PlainText,
-			ExemptsClients: c.Trust != registry.TrustBucket && n.Protocol < protocol.V5})
+			NodeID: n.NodeID, Incarnation: n.Incarnation, sleeps: n.Sleeps, ListenerURLs: n.ListenerURLs, PlainText: n.PlainText})
 	}
 	voters := map[registry.NodeRef]bool{}
 	for _, x := range c.Durability.Voters {

@@ -201,8 +201,6 @@ type Node struct {
 
 	ListenerURLs []string `json:"listener_urls,omitempty"` // advertised URLs of the client listeners
 	PlainText    bool     `json:"plain_text,omitempty"`    // a client listener accepts plaintext from other machines
-	// ExemptsClients is true if the node's version lets a certificate with the role client use all keys although Auth is on.
-	ExemptsClients bool `json:"-"`
 
 	State *State     `json:"state"`           // nil if the node wasn't queried or didn't respond
 	Error string     `json:"error,omitempty"` // why the query failed

@@ -23,7 +23,7 @@ func TestCertificatesWithoutAUser(t *testing.T) {
 	}
 	v := &clusterview.View{
 		Users: &clusterview.Users{Enabled: true, Quotas: []clusterview.RoleQuota{{Role: "shop"}}},
-		Nodes: []clusterview.Node{refusing("a", "kube-apiserver"), refusing("b", "app", "kube-apiserver"), {NodeID: "c", ExemptsClients: true}},
+		Nodes: []clusterview.Node{refusing("a", "kube-apiserver"), refusing("b", "app", "kube-apiserver"), {NodeID: "c"}},
 	}
 	expect := func(want ...string) {
 		t.Helper()
@@ -32,12 +32,9 @@ func TestCertificatesWithoutAUser(t *testing.T) {
 			t.Errorf("got %+v, want %q", found, want)
 		}
 	}
-	expect("refused at a, b: app, kube-apiserver.", "all keys at c.")
-	if level := userlessFindings(Fresh(v, time.Now()))[1].Level; level != Note {
-		t.Errorf("a node that isn't upgraded yet is a finding of the level %q, so a rolling upgrade never sees the verdict healthy", level)
-	}
+	expect("refused at a, b: app, kube-apiserver.")
 	v.Redact()
-	expect("refused at a, b.", "all keys at c.")
+	expect("refused at a, b.")
 	if role := v.Users.Quotas[0].Role; role != "" {
 		t.Errorf("the status page names the role %q", role)
 	}

@@ -14,8 +14,8 @@ import (
 
 var guideBlock = regexp.MustCompile("(?s)```(sh[^\n]*|text)\n(.*?)```")
 
-// earlier is the last release without netsy.target.
-const earlier = "25c01328"
+// earlier is 0.11.0, to which the cluster goes back.
+const earlier = "fe7f6968"
 
 // onOneMachine fits the guides' examples to the test's machine.
 var onOneMachine = strings.NewReplacer(
@@ -117,7 +117,7 @@ func TestSplitRoles(t *testing.T) {
 	follow(t, m, "upgrade.md", "Downgrade", "")
 	works("a downgrade")
 
-	m.sh(t, "rm -r /etc/systemd/system/netsy.target.wants") // as if the earlier version had enabled the roles
+	m.sh(t, "rm -r /etc/systemd/system/netsy.target.wants") // as if a version without netsy.target had enabled the roles
 	follow(t, m, "upgrade.md", "Upgrade the nodes", "")
 	works("an upgrade")
 	m.sh(t, "systemctl stop netsy.target netsy-node; systemctl start netsy.target; curl -fsS http://localhost:8080/readyz")

@@ -55,8 +55,8 @@ func TestMain(m *testing.M) {
 
 var (
 	// compatible are the releases whose nodes can run beside this version's.
-	compatible = []version{latest, tenth, ninth, eighth, seventh, sixth}
-	tooOld     = []version{fifth, fourth, third, second, first}
+	compatible = []version{latest}
+	tooOld     = []version{tenth, ninth, eighth, seventh, sixth, fifth, fourth, third, second, first}
 	releases   = slices.Concat(compatible, tooOld)
 )
 

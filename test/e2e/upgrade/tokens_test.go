@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestTokens upgrades a cluster whose tokens are signed with a secret in its bucket. Each node must accept each node's
-// tokens meanwhile. Afterwards no signed token may work, because any backup yields such a token.
+// TestTokens upgrades a cluster whose tokens are signed with a secret in its bucket. Afterwards no signed token may
+// work, because any backup yields such a token, and each node must accept each node's new tokens.
 func TestTokens(t *testing.T) {
 	t.Parallel()
 	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
@@ -55,7 +55,8 @@ func TestTokens(t *testing.T) {
 	signed, err := logIn(ctx, c.Nodes()[0])
 	c.must(err)
 
-	c.become(now, tokensWork)
+	c.StopAll()
+	c.startAll(now)
 	for _, m := range c.Nodes() {
 		c.Await(m.ID+" refuses a signed token", func(ctx context.Context) error {
 			if err := listUsers(ctx, m, signed); status.Code(err) != codes.Unauthenticated {

@@ -35,7 +35,7 @@ func upgradeAtOnce(t *testing.T, old version) {
 	c.awaitReady()
 
 	late.Start()
-	elector.AwaitOutput("runs a release before 0.6.0")
+	elector.AwaitOutput("a release before 0.11.0")
 	c.AwaitState("the old node has no vote", func(s cluster.State) bool { return !s.IsVoter(late) })
 	late.Kill()
 	c.as(now, late).Start()

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// release is the commit of 0.10.0, from whose chart and programs TestChart upgrades.
-const release = "b1cd761ce0755ad7e84271a8c8132f91d168c654"
+// release is the commit of 0.11.0, from whose chart and programs TestChart upgrades.
+const release = "fe7f696882556fc52d35a00fa72cacc99426d125"
 
 // TestChart follows docs/kubernetes-deployment.md on three machines, with separate electors and with built-in ones.
 func TestChart(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// earlier is 0.10.0. The cluster is upgraded from it, and goes back to it.
-const earlier = "b1cd761ce0755ad7e84271a8c8132f91d168c654"
+// earlier is 0.11.0. The cluster is upgraded from it, and goes back to it.
+const earlier = "fe7f696882556fc52d35a00fa72cacc99426d125"
 
 func TestUpgrade(t *testing.T) {
 	o := world(t, "upgrade.md")

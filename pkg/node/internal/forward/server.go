@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -40,7 +39,7 @@ type PrimaryFunc func(context.Context) (Primary, error)
 // commit.
 func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 	// The client sends no request until it has received this header.
-	if err := stream.SendHeader(metadata.Pairs(severalKey, "1")); err != nil {
+	if err := stream.SendHeader(nil); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(stream.Context())

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -25,10 +24,6 @@ const (
 	lingerFor       = 100 * time.Millisecond // the default, kept short because the Primary may be dead
 	lingerAfterTerm = time.Second            // the Primary has announced the end of its term, so its answers are on their way
 )
-
-// severalKey is the metadata key with which each side announces that it accepts several requests or answers per
-// message. Without it, a peer of 0.10.0 sends only one.
-const severalKey = "netsy-forward-several"
 
 type stream = grpc.BidiStreamingClient[pb.ForwardRequest, pb.ForwardResponse]
 
@@ -64,7 +59,7 @@ func open(ctx context.Context, peer pb.PeerClient) (*session, error) {
 	defer hold()
 	t := time.AfterFunc(openTimeout, func() { cancel(errNotInTime) })
 	defer t.Stop()
-	s, err := peer.Forward(metadata.AppendToOutgoingContext(ctx, severalKey, "1"))
+	s, err := peer.Forward(ctx)
 	if err == nil {
 		err = awaitHeader(s)
 	}

@@ -103,15 +103,12 @@ func TestWaitingAnswersShareAMessage(t *testing.T) {
 	}
 }
 
-// Both sides announce support, and the requests of one message run concurrently.
+// The requests of one message run concurrently.
 func TestSeveralOverTheWire(t *testing.T) {
 	s := serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{}))
 	stream, err := dialPeer(t, s.addr).Forward(t.Context())
 	if err != nil {
 		t.Fatal(err)
-	}
-	if h, err := stream.Header(); err != nil || len(h.Get(severalKey)) == 0 {
-		t.Errorf("the header is %v, %v", h, err)
 	}
 	msg := &pb.ForwardRequest{Id: 1, Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: 1}}
 	for i := range int64(9) {

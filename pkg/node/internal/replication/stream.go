@@ -191,7 +191,7 @@ func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 	if record.Epoch(h.Epoch) != f.cfg.Epoch {
 		return tail, status.Errorf(codes.FailedPrecondition, "replication: this Primary's epoch is %d, not %d", f.cfg.Epoch, h.Epoch)
 	}
-	if !h.Compressed { // only nodes below protocol.Oldest omit it
+	if !h.Compressed { // releases before 0.6.0 would misread the records
 		return tail, status.Error(codes.FailedPrecondition, "replication: a release before 0.6.0 can't follow this Primary: upgrade it")
 	}
 	return tail, f.enter(s, ref)

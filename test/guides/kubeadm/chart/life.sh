@@ -12,7 +12,7 @@ life() {
     documented "$step"
   done
 
-  install_release "$2"
+  install_release "$2" --set nodes.persistence.enabled=false
   touch acknowledged
   keep_writing &
   check 3 'the installation'
@@ -60,7 +60,7 @@ life() {
   trap - EXIT
 }
 
-# install_release WITH_ELECTOR FLAG... follows the release's page, which served plain text from emptyDirs.
+# install_release WITH_ELECTOR FLAG... installs the last release, which then serves plain text.
 install_release() {
   write_values "$1"
   sed -i 's/tlsSecret: .*/plainText: true/' my-values.yaml
@@ -79,14 +79,7 @@ upgrade() {
 }
 
 roll_back() {
-  local i
   documented 'helm rollback'
-  for i in 2 1 0; do
-    await refuses_its_disk "prod-netsy-$i"
-    await is_healthy $(((i + 1) % 3))
-    k delete "pvc/data-prod-netsy-$i" "pod/prod-netsy-$i"
-    add_volumes $i
-  done
   check 3 'the rollback'
   all_run v1.2.3
 }

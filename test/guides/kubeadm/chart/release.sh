@@ -66,7 +66,6 @@ read_all() { client get --prefix w- | jq -r '.kvs[] | "\(.key | @base64d) \(.val
 has_pods() { [ "$(k get pods -l app.kubernetes.io/component=node -o name | wc -l)" = "$1" ]; }
 is_healthy() { k exec "prod-netsy-${1-0}" -- netsyctl status | grep ^healthy || ! sleep 5; }
 all_run() { [ "$(k get pods prod-netsy-{0,1,2} -o jsonpath='{..containers[0].image}' | grep -o "$1" | wc -l)" = 3 ]; }
-refuses_its_disk() { k logs "$1" | grep 'written by a newer version'; }
 uid() { k get pod "$1" --ignore-not-found -o jsonpath='{.metadata.uid}'; }
 is_replaced() { [ "$(uid "$1")" != "$2" ]; }
 
