@@ -21,7 +21,7 @@ func TestOnlyGuessedAddressesFollowTheMachine(t *testing.T) {
 	if !slices.Equal(advertised(), want) {
 		t.Errorf("got %q, want %q", advertised(), want)
 	}
-	if err := p.RefreshAddresses(); err != nil || !slices.Equal(advertised(), first) {
+	if err := p.ChooseAddresses(t.Context(), nil); err != nil || !slices.Equal(advertised(), first) {
 		t.Errorf("got %q, %v, want the machine's own %q", advertised(), err, first)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/netsy-io/netsy/pkg/base/flags"
-	"github.com/netsy-io/netsy/pkg/base/memory"
 )
 
 // Program identifies one of Netsy's programs. Values are bits that can be combined into a set.
@@ -71,9 +70,6 @@ func canonicalAddress(v string) string {
 }
 
 func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
-
-// DefaultValueCacheMB is the minimum default size of the value cache. The default grows with the available memory.
-const DefaultValueCacheMB = memory.MinValueCache >> 20
 
 // settings lists all per-process settings, in the order of the reference.
 var settings = slices.Concat(processSettings, backupSettings, lossSettings, encryptionSettings, listenerSettings)

@@ -18,12 +18,9 @@ const (
 // concurrent use.
 type BodyWriter struct{ w Writer }
 
-// NewBodyWriter returns a BodyWriter that writes to w.
-func NewBodyWriter(w io.Writer) *BodyWriter { return NewParallelBodyWriter(w, 1) }
-
-// NewParallelBodyWriter is like NewBodyWriter, but compresses in the given number of goroutines, each
-// of which takes up to 50 MiB. The caller must call Discard when it is done, also after a failed Close.
-func NewParallelBodyWriter(w io.Writer, workers int) *BodyWriter {
+// NewBodyWriter returns a BodyWriter that writes to w, and compresses in the given number of goroutines, each of which
+// takes up to 50 MiB. The caller must call Discard when it is done, also after a failed Close.
+func NewBodyWriter(w io.Writer, workers int) *BodyWriter {
 	h := Header{Kind: Snapshot, Compression: Zstd, RecordsCount: unknownCount, Epoch: unknownEpoch}
 	z := newStreamEncoder(w, workers)
 	return &BodyWriter{Writer{header: h, order: newOrder(&h), out: z, zstd: z}}

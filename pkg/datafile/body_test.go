@@ -11,7 +11,7 @@ import (
 // body writes recs with a BodyWriter and closes it with h.
 func body(h Header, recs []record.Record) (file []byte, full Header, f Footer, err error) {
 	var buf bytes.Buffer
-	w := NewBodyWriter(&buf)
+	w := NewBodyWriter(&buf, 1)
 	for i := range recs {
 		if err := w.Write(&recs[i]); err != nil {
 			return nil, Header{}, Footer{}, err

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
 // A test can run a whole cluster in its own process. Endpoints and ClientTLS also work with etcd's clientv3.Config.

@@ -125,19 +125,6 @@ func (a *Authorizer) deny(ctx context.Context, method string, err error) error {
 	return status.Errorf(codes.PermissionDenied, "netsy: %s: %v", method, err)
 }
 
-// RequireName denies the call, in the same way as the interceptors, unless the caller has the expected identity.
-// Handlers use it when a request names its sender.
-func (a *Authorizer) RequireName(ctx context.Context, method string, want Expect) error {
-	id, ok := FromContext(ctx)
-	if !ok {
-		return a.deny(ctx, method, errNotVerified)
-	}
-	if err := want.Check(id); err != nil {
-		return a.deny(ctx, method, err)
-	}
-	return nil
-}
-
 type contextKey struct{}
 
 // FromContext returns the caller's identity inside a handler that an Authorizer

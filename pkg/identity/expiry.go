@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -33,12 +32,6 @@ func (e Expiry) Check(now time.Time) error {
 			ErrExpired, e.Certificate.UTC().Format(layout))
 	}
 	return nil
-}
-
-// SaysExpired reports whether an error message indicates that a connection failed because either side's certificate has
-// expired. It is for callers that have only the text. Others should test for ErrExpired.
-func SaysExpired(text string) bool {
-	return strings.Contains(text, ErrExpired.Error()) || strings.Contains(text, "tls: expired certificate")
 }
 
 // CheckExpiry returns an error if the process's certificate or its CA has expired. Existing connections keep working in

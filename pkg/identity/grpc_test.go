@@ -407,23 +407,6 @@ func handshake(t *testing.T, server, client *tls.Config) error {
 	return err
 }
 
-func TestRequireName(t *testing.T) {
-	auth, err := NewAuthorizer(testCluster, Policy{}, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx := context.WithValue(context.Background(), contextKey{}, Identity{testCluster, RolePeer, "node-1"})
-	if err := auth.RequireName(ctx, checkMethod, ExpectNode(testCluster, "node-1")); err != nil {
-		t.Error(err)
-	}
-	if err := auth.RequireName(ctx, checkMethod, ExpectNode(testCluster, "node-2")); status.Code(err) != codes.PermissionDenied {
-		t.Errorf("got %v", err)
-	}
-	if err := auth.RequireName(context.Background(), checkMethod, ExpectNode(testCluster, "node-2")); status.Code(err) != codes.PermissionDenied {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestRefusalsAreLoggedSparingly(t *testing.T) {
 	var out strings.Builder
 	r := newRefusals(hclog.New(&hclog.LoggerOptions{Output: &out}), nil)

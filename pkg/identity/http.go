@@ -50,12 +50,7 @@ type HTTP struct {
 // SharedPort sets up a port to serve HTTP alongside gRPC, with the same certificates. Pass the returned option after
 // those from ServerOptions, whose credentials it replaces, and call Serve on the returned HTTP. In the policy, an HTTP
 // request's method is "/http/" followed by the first segment of its path.
-func (s *Source) SharedPort(port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
-	return s.SharedPortWith(Ciphers{}, port, p, log, m)
-}
-
-// SharedPortWith is like SharedPort, but allows only the given TLS versions and cipher suites.
-func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
+func (s *Source) SharedPort(ciphers Ciphers, port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
 	auth, err := NewAuthorizer(s.Identity().ClusterID, p, log, m)
 	if err != nil {
 		return nil, nil, err

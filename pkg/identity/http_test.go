@@ -22,7 +22,7 @@ import (
 func newHTTP(t *testing.T) *HTTP {
 	t.Helper()
 	ca := newTestCA(t, testCluster)
-	_, h, err := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1")).SharedPort(ClientPort, Policy{"/http/*": {RolePeer}}, nil, nil)
+	_, h, err := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1")).SharedPort(Ciphers{}, ClientPort, Policy{"/http/*": {RolePeer}}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestHTTPFullIsNoRefusal(t *testing.T) {
 	ca, log, m := newTestCA(t, testCluster), &strings.Builder{}, NewMetrics(nil)
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
 	src.log, src.metrics = hclog.New(&hclog.LoggerOptions{Output: log}), m
-	_, h, err := src.SharedPort(ClientPort, Policy{"/http/*": {RolePeer}}, nil, m)
+	_, h, err := src.SharedPort(Ciphers{}, ClientPort, Policy{"/http/*": {RolePeer}}, nil, m)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -192,7 +192,7 @@ func TestCiphersOnTheClientPort(t *testing.T) {
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
 	tls12 := &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{src.current().pair}}
 	for least, admitted := range map[uint16]bool{0: true, tls.VersionTLS13: false} {
-		creds, _, err := src.SharedPortWith(Ciphers{MinVersion: least}, ClientPort, Policy{}, nil, nil)
+		creds, _, err := src.SharedPort(Ciphers{MinVersion: least}, ClientPort, Policy{}, nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ func TestSilentConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shared, _, err := src.SharedPort(ClientPort, policy, nil, nil)
+	shared, _, err := src.SharedPort(Ciphers{}, ClientPort, policy, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -328,10 +328,8 @@ func withRetries[T any](ctx context.Context, request func() (T, error)) (T, erro
 	}
 }
 
-// Writable checks that an object can be created now. Unlike Probe, it doesn't verify the store's guarantees.
-func Writable(ctx context.Context, s Store) error { return Accepts(ctx, s, 0) }
-
-// Accepts is like Writable, for an object of at least size bytes.
+// Accepts checks that an object of at least size bytes can be created now. Unlike Probe, it doesn't verify the store's
+// guarantees.
 func Accepts(ctx context.Context, s Store, size int) error {
 	cleanUp, err := TryWrite(ctx, s, size)
 	cleanUp()

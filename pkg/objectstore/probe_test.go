@@ -259,14 +259,14 @@ func TestProbeGivenUp(t *testing.T) {
 	}
 }
 
-func TestWritable(t *testing.T) {
+func TestAccepts(t *testing.T) {
 	mem := memstore.New(nil)
-	if err := objectstore.Writable(t.Context(), mem); err != nil {
+	if err := objectstore.Accepts(t.Context(), mem, 0); err != nil {
 		t.Fatal(err)
 	}
 	empty(t, mem)
 	full := fault.New(mem, fault.If(fault.Puts(""), fault.Fail(objectstore.ErrPermanent)))
-	if err := objectstore.Writable(t.Context(), full); !errors.Is(err, objectstore.ErrPermanent) {
+	if err := objectstore.Accepts(t.Context(), full, 0); !errors.Is(err, objectstore.ErrPermanent) {
 		t.Fatal(err)
 	}
 }

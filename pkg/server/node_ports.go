@@ -25,7 +25,7 @@ func (proc *nodeProcess) addPorts(o *node.Options) error {
 	if err != nil {
 		return err
 	}
-	shared, clientHTTP, err := proc.source.SharedPortWith(proc.Listeners.Ciphers(), identity.ClientPort, policy, proc.log, proc.tls)
+	shared, clientHTTP, err := proc.source.SharedPort(proc.Listeners.Ciphers(), identity.ClientPort, policy, proc.log, proc.tls)
 	if err != nil {
 		return err
 	}

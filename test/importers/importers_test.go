@@ -48,7 +48,7 @@ func (m module) addImport(path string) {
 	m.must(os.WriteFile(filepath.Join(m.dir, filepath.Base(path)+".go"), fmt.Appendf(nil, "package main\nimport _ %q\n", path), 0o600))
 }
 
-// embedNetsy adds the program of docs/embed.md and the other importable packages, tidies, and runs the program.
+// embedNetsy adds the program of docs/embed.md, tidies, and runs the program.
 func (m module) embedNetsy() {
 	root, err := filepath.Abs("../..")
 	m.must(err)
@@ -57,9 +57,6 @@ func (m module) embedNetsy() {
 	_, program, _ := strings.Cut(string(page), "```go\n")
 	program, _, _ = strings.Cut(program, "```")
 	m.must(os.WriteFile(filepath.Join(m.dir, "main.go"), []byte(program), 0o600))
-	for _, name := range []string{"config", "datafile", "devcluster", "etcdsnap", "netsypb/peerpb", "objectstore"} {
-		m.addImport(netsy + "/pkg/" + name)
-	}
 	m.run("mod", "edit", "-replace", netsy+"="+root)
 	m.run("mod", "tidy")
 	m.Log(m.run("list", "-m", "go.etcd.io/etcd/api/v3"))

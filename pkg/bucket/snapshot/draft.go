@@ -49,7 +49,7 @@ func newDraft(o BuildOptions, workers int) (*Draft, error) {
 	}
 	written := crc32.NewIEEE()
 	buf := bufio.NewWriterSize(io.MultiWriter(scratchWriter(f, o.KeepReserve), written), draftBuffer)
-	return &Draft{file: f, buf: buf, written: written, body: datafile.NewParallelBodyWriter(buf, workers)}, nil
+	return &Draft{file: f, buf: buf, written: written, body: datafile.NewBodyWriter(buf, workers)}, nil
 }
 
 // finish completes the draft. Its records must be reduced up to purged.

@@ -23,7 +23,7 @@ func (f *fixture) serve(server *Member, shared bool) (watch func(as *Member) (he
 	opts, err := server.Source.ServerOptions(identity.PeerPort, policy, nil, nil)
 	f.must(err)
 	if shared {
-		creds, _, err := server.Source.SharedPort(identity.ClientPort, policy, nil, nil)
+		creds, _, err := server.Source.SharedPort(identity.Ciphers{}, identity.ClientPort, policy, nil, nil)
 		f.must(err)
 		opts = append(opts, creds)
 	}
