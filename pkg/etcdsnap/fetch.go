@@ -39,7 +39,7 @@ var ErrUsers = errors.New("etcdsnap: users and roles can't be copied from a runn
 // Unless o.Revision is set, Fetch returns ErrWentOn if the server's revision changed during the copy, except where
 // Watch shows that lease expiry was the only cause. It returns ErrIncomplete if it read fewer keys than the server
 // counts, and ErrUsers if the server has users or roles.
-func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
+func Fetch(ctx context.Context, conn grpc.ClientConnInterface, o FetchOptions) (_ *File, err error) {
 	db, tmp, err := createUnlinkedDB(o.Dir)
 	if err != nil {
 		return nil, err

@@ -184,6 +184,6 @@ func checkDir(ctx context.Context, etcd *remote.Client, dir string) error {
 	if err != nil {
 		return err
 	}
-	db, _ := remote.ReadDatabase(ctx, etcd.Conn) // a later check reports an etcd that doesn't answer
+	db, _ := remote.ReadDatabase(ctx, etcd) // a later check reports an etcd that doesn't answer
 	return errors.Join(file.Close(), db.CheckRoom(dir))
 }

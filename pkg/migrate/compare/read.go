@@ -48,7 +48,7 @@ func (s *State) apply(r *record.Record) {
 }
 
 // ReadEtcd returns etcd's state at a revision, or at its current one if that is 0.
-func ReadEtcd(ctx context.Context, etcd *grpc.ClientConn, at record.Revision, progress func(keys, of int64)) (*State, error) {
+func ReadEtcd(ctx context.Context, etcd grpc.ClientConnInterface, at record.Revision, progress func(keys, of int64)) (*State, error) {
 	s := newState()
 	s.Revision = at
 	if err := s.readKeys(ctx, pb.NewKVClient(etcd), progress); err != nil {

@@ -34,7 +34,7 @@ func (c *Cutover) Abort(ctx context.Context) (a Aborted, err error) {
 		return a, ErrDone
 	}
 	// Reach etcd before changing the bucket. Revoking a hand-over while etcd is down would leave neither store able to serve.
-	alarms, err := fence.ID(attempt.Fence).Alarms(ctx, c.Etcd.Conn)
+	alarms, err := fence.ID(attempt.Fence).Alarms(ctx, c.Etcd)
 	if err != nil {
 		return a, err
 	}
@@ -54,7 +54,7 @@ func (c *Cutover) abort(ctx context.Context, attempt registry.Cutover, mayRevoke
 		return ended, err
 	}
 	leftover := withdrawLastChunk(ctx, c.Store, ended)
-	if err := fence.ID(attempt.Fence).Lift(ctx, c.Etcd.Conn); err != nil {
+	if err := fence.ID(attempt.Fence).Lift(ctx, c.Etcd); err != nil {
 		return ended, err
 	}
 	c.mayBeFenced = false

@@ -45,7 +45,7 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 		return p.Previous, CheckPending(ctx, c.Store, p.Previous)
 	}
 	if p.Fenced { // an interrupted abort has left its fence, whose id the new record would overwrite
-		if err := fence.ID(p.Previous.Fence).Lift(ctx, c.Etcd.Conn); err != nil {
+		if err := fence.ID(p.Previous.Fence).Lift(ctx, c.Etcd); err != nil {
 			return registry.Cutover{}, err
 		}
 	}

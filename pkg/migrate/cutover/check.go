@@ -33,7 +33,7 @@ func (c *Cutover) Check(ctx context.Context) (p Plan, err error) {
 	case p.Previous.State == registry.CutoverDone:
 		return p, c.checkDone(ctx, doc)
 	}
-	alarms, err := fence.ID(p.Previous.Fence).Alarms(ctx, c.Etcd.Conn)
+	alarms, err := fence.ID(p.Previous.Fence).Alarms(ctx, c.Etcd)
 	if err != nil {
 		return p, fmt.Errorf("%w; %s", err, needsEtcd)
 	}
@@ -62,7 +62,7 @@ func (c *Cutover) checkMembers(ctx context.Context, members []remote.Member) err
 			return fmt.Errorf("the member %q has version %q: %s", m.Name, m.Version, needsEtcd)
 		}
 	}
-	if _, err := pb.NewAuthClient(c.Etcd.Conn).UserList(ctx, &pb.AuthUserListRequest{}); err != nil {
+	if _, err := pb.NewAuthClient(c.Etcd).UserList(ctx, &pb.AuthUserListRequest{}); err != nil {
 		return fmt.Errorf("listing etcd's users: %w; with Auth, name a user with the role root in --user", err)
 	}
 	return remote.CheckHashes(ctx, members, c.Progress.Step)
@@ -76,7 +76,7 @@ func (c *Cutover) checkDone(ctx context.Context, doc registry.Document) error {
 	if c.Etcd.Refuses(ctx) {
 		return ErrDone
 	}
-	alarms, err := fence.ID(done.Fence).Alarms(ctx, c.Etcd.Conn)
+	alarms, err := fence.ID(done.Fence).Alarms(ctx, c.Etcd)
 	if err != nil {
 		return fmt.Errorf("%s has taken over from an etcd, at revision %d, but it is unknown whether from this one: %w",
 			c.Store, done.Origin-1, err)

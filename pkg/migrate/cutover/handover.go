@@ -55,7 +55,7 @@ func (h *handOver) prepare(ctx context.Context, attempt registry.Cutover) (err e
 	if h.done.Followed.Handover, err = h.Importer.Copy(ctx, h.fenced.revision); err != nil {
 		return err
 	}
-	now, err := observe(ctx, h.Etcd.Conn, fence.ID(attempt.Fence))
+	now, err := observe(ctx, h.Etcd, fence.ID(attempt.Fence))
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (h *handOver) raiseFence(ctx context.Context, attempt registry.Cutover) (er
 	h.fencedAt = time.Now()
 	// Not cancellable: a cancelled request could still reach etcd after the abort has lifted the
 	// fence, and leave etcd fenced.
-	if err := id.Raise(context.WithoutCancel(ctx), h.Etcd.Conn); err != nil {
+	if err := id.Raise(context.WithoutCancel(ctx), h.Etcd); err != nil {
 		return err
 	}
 	if h.pending, err = read(ctx, h.Store); err != nil {
@@ -82,7 +82,7 @@ func (h *handOver) raiseFence(ctx context.Context, attempt registry.Cutover) (er
 	if err := outcome(attempt, h.pending); err != nil { // an abort may have come before the fence
 		return err
 	}
-	if h.fenced, err = observe(ctx, h.Etcd.Conn, id); err != nil {
+	if h.fenced, err = observe(ctx, h.Etcd, id); err != nil {
 		return err
 	}
 	if err := h.fenced.checkFence(h.members); err != nil {
@@ -121,7 +121,7 @@ func (h *handOver) await(ctx context.Context) error {
 		return nil
 	})
 	repeat(func() error {
-		if now, err := observe(ctx, h.Etcd.Conn, fence.ID(h.pending.Fence)); err == nil {
+		if now, err := observe(ctx, h.Etcd, fence.ID(h.pending.Fence)); err == nil {
 			return now.checkUnchanged(h.fenced, h.members)
 		}
 		return nil

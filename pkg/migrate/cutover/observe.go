@@ -24,7 +24,7 @@ type observation struct {
 }
 
 // observe reads etcd's state. It fails once etcd has lost its quorum, but then nothing in that state can change either.
-func observe(ctx context.Context, etcd *grpc.ClientConn, id fence.ID) (o observation, err error) {
+func observe(ctx context.Context, etcd grpc.ClientConnInterface, id fence.ID) (o observation, err error) {
 	if o.alarms, err = id.Alarms(ctx, etcd); err != nil {
 		return o, err
 	}

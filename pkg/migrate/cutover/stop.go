@@ -53,7 +53,7 @@ func probe(ctx context.Context, m remote.Member) liveness {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err := pb.NewMaintenanceClient(m.Endpoint.Conn).Status(ctx, &pb.StatusRequest{})
+	_, err := pb.NewMaintenanceClient(m.Endpoint).Status(ctx, &pb.StatusRequest{})
 	switch code := status.Code(err); {
 	case code != codes.Unavailable && code != codes.DeadlineExceeded:
 		return running

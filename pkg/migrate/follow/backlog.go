@@ -25,10 +25,10 @@ const (
 
 // A backlogCheck returns a *gapError if a member should not be made to send the revisions between
 // the last one that was received, and its current one.
-type backlogCheck func(ctx context.Context, member *grpc.ClientConn, received, current record.Revision) error
+type backlogCheck func(ctx context.Context, member grpc.ClientConnInterface, received, current record.Revision) error
 
 // checkBacklog is a follower's backlogCheck. Any goroutine may call it.
-func (f *Follower) checkBacklog(ctx context.Context, member *grpc.ClientConn, received, current record.Revision) error {
+func (f *Follower) checkBacklog(ctx context.Context, member grpc.ClientConnInterface, received, current record.Revision) error {
 	backlog := current - received
 	if backlog <= cheapBacklog {
 		return nil
@@ -45,6 +45,6 @@ func (f *Follower) checkBacklog(ctx context.Context, member *grpc.ClientConn, re
 }
 
 // anyBacklog is the backlogCheck of a cutover, which can't go on from a snapshot.
-func anyBacklog(context.Context, *grpc.ClientConn, record.Revision, record.Revision) error {
+func anyBacklog(context.Context, grpc.ClientConnInterface, record.Revision, record.Revision) error {
 	return nil
 }

@@ -38,7 +38,7 @@ func (e *behindError) Error() string {
 func (e *behindError) Unwrap() error { return remote.ErrOtherCluster }
 
 // checkNotBehind returns etcd's revision, which must not be below one that it has had.
-func checkNotBehind(ctx context.Context, etcd *grpc.ClientConn, had record.Revision) (record.Revision, error) {
+func checkNotBehind(ctx context.Context, etcd grpc.ClientConnInterface, had record.Revision) (record.Revision, error) {
 	current, err := remote.Revision(ctx, etcd)
 	if err == nil && current < had {
 		err = &behindError{current, had}
@@ -48,7 +48,7 @@ func checkNotBehind(ctx context.Context, etcd *grpc.ClientConn, had record.Revis
 
 // checkSame cheaply tests whether etcd has the history that led to s. It compares the number of keys, the first keys, and the keys of the
 // last revision. If etcd has compacted s.revision, it samples etcd's current state, which must be able to descend from s.
-func (s *state) checkSame(ctx context.Context, etcd *grpc.ClientConn) error {
+func (s *state) checkSame(ctx context.Context, etcd grpc.ClientConnInterface) error {
 	if _, err := checkNotBehind(ctx, etcd, s.revision); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (s *state) checkEquals(ctx context.Context, file *etcdsnap.File) error {
 
 // CheckCluster checks that an etcd has the followed one's id, and that following has not stopped.
 func CheckCluster(ctx context.Context, etcd *remote.Client, doc registry.Cutover) error {
-	if _, err := remote.Revision(ctx, etcd.Conn); err != nil {
+	if _, err := remote.Revision(ctx, etcd); err != nil {
 		return err
 	}
 	if err := etcd.CheckID(doc.EtcdID); err != nil {
@@ -127,12 +127,12 @@ func CheckHistory(ctx context.Context, etcd *remote.Client, src replay.Source) e
 	if err != nil {
 		return err
 	}
-	return s.checkSame(ctx, etcd.Conn)
+	return s.checkSame(ctx, etcd)
 }
 
 // Compare reads all keys of etcd and of the bucket at one revision, and returns their number.
 func Compare(ctx context.Context, etcd *remote.Client, src replay.Source, at record.Revision, progress func(keys, of int64)) (int, error) {
-	inEtcd, err := compare.ReadEtcd(ctx, etcd.Conn, at, progress) // etcd first, because it may soon compact the revision
+	inEtcd, err := compare.ReadEtcd(ctx, etcd, at, progress) // etcd first, because it may soon compact the revision
 	if err != nil {
 		return 0, err
 	}

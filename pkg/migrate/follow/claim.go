@@ -114,7 +114,7 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, se
 // allForeign reports whether each endpoint answers for another cluster.
 func allForeign(ctx context.Context, etcd *remote.Client) bool {
 	for _, e := range etcd.Endpoints() {
-		if _, err := remote.Revision(ctx, e.Conn); !errors.Is(err, remote.ErrOtherCluster) {
+		if _, err := remote.Revision(ctx, e); !errors.Is(err, remote.ErrOtherCluster) {
 			return false
 		}
 	}
@@ -134,11 +134,11 @@ func CheckKey(doc registry.Cutover, hasKey bool) error {
 }
 
 func checkServer(ctx context.Context, etcd *remote.Client) error {
-	_, usersErr := pb.NewAuthClient(etcd.Conn).UserList(ctx, &pb.AuthUserListRequest{})
+	_, usersErr := pb.NewAuthClient(etcd).UserList(ctx, &pb.AuthUserListRequest{})
 	if errors.Is(usersErr, rpctypes.ErrGRPCPermissionDenied) || errors.Is(usersErr, rpctypes.ErrGRPCUserEmpty) {
 		return refuse("only a user with the role root can take a snapshot of etcd: name one in --user")
 	}
-	server := pb.NewMaintenanceClient(etcd.Conn)
+	server := pb.NewMaintenanceClient(etcd)
 	resp, err := server.Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return fmt.Errorf("asking for etcd's status: %w", err)
@@ -169,7 +169,7 @@ func hasProxy(ctx context.Context, etcd *remote.Client) bool {
 	)
 	for _, e := range etcd.Endpoints() {
 		requests.Go(func() {
-			list, err := pb.NewClusterClient(e.Conn).MemberList(ctx, &pb.MemberListRequest{})
+			list, err := pb.NewClusterClient(e).MemberList(ctx, &pb.MemberListRequest{})
 			if err == nil && isProxy(list) {
 				found.Store(true)
 			}

@@ -137,7 +137,7 @@ func signal(c chan<- struct{}) {
 }
 
 // watchEveryKey opens a watch that begins with the given revision, and lasts until ctx ends.
-func watchEveryKey(ctx context.Context, member *grpc.ClientConn, from record.Revision) (pb.Watch_WatchClient, error) {
+func watchEveryKey(ctx context.Context, member grpc.ClientConnInterface, from record.Revision) (pb.Watch_WatchClient, error) {
 	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 	stream, err := pb.NewWatchClient(member).Watch(ctx, grpc.MaxCallRecvMsgSize(maxResponse))
 	if err != nil {
@@ -152,7 +152,7 @@ func watchEveryKey(ctx context.Context, member *grpc.ClientConn, from record.Rev
 }
 
 func (f *feed) receive(ctx context.Context, from record.Revision) error {
-	stream, err := watchEveryKey(ctx, f.member.Conn, from)
+	stream, err := watchEveryKey(ctx, f.member, from)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (f *feed) receive(ctx context.Context, from record.Revision) error {
 // round receives every write that etcd has acknowledged, adds a sync point, and receives until the next is due.
 func (f *feed) round(ctx context.Context) error {
 	began, due := time.Now(), time.After(f.interval)
-	target, err := checkNotBehind(ctx, f.member.Conn, f.received)
+	target, err := checkNotBehind(ctx, f.member, f.received)
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (f *feed) round(ctx context.Context) error {
 	// a slow link is not checked, because a snapshot over that link would leave it even further behind.
 	if f.wasAway {
 		f.wasAway = false
-		if err := f.checkBacklog(ctx, f.member.Conn, f.received, target); err != nil {
+		if err := f.checkBacklog(ctx, f.member, f.received, target); err != nil {
 			return err
 		}
 	}
@@ -244,7 +244,7 @@ func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {
 	f.noteHeard()
 	now := time.Now()
 	late := now.Sub(f.lastSync) > f.interval+lateAfter
-	ttls, err := f.leases.lookUp(ctx, f.member.Conn, resp.Events)
+	ttls, err := f.leases.lookUp(ctx, f.member, resp.Events)
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func (f *feed) checkContinues(ctx context.Context, revision record.Revision) err
 	if revision == f.received || revision == f.received+1 {
 		return nil
 	}
-	switch compacted, err := remote.Compacted(ctx, f.member.Conn); {
+	switch compacted, err := remote.Compacted(ctx, f.member); {
 	case err != nil:
 		return err
 	case compacted > f.received: // older versions of etcd drop a deletion that is at the compaction revision

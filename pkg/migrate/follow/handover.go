@@ -59,7 +59,7 @@ func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) (err e
 	}
 	c.Etcd.PreferLeader()
 	c.ttlsAfter = c.log.revision
-	if c.ttls, _, err = remote.Leases(ctx, c.Etcd.Conn); err != nil { // one request for each lease, which would take too long under the fence
+	if c.ttls, _, err = remote.Leases(ctx, c.Etcd); err != nil { // one request for each lease, which would take too long under the fence
 		return err
 	}
 	return c.catchUp(ctx)
@@ -119,7 +119,7 @@ func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry
 	if err := c.copyLastWrites(ctx, fenced); err != nil {
 		return h, err
 	}
-	ttls, _, err := remote.LeasesGiven(ctx, c.Etcd.Conn, c.log.heldSince(c.ttlsAfter, c.ttls))
+	ttls, _, err := remote.LeasesGiven(ctx, c.Etcd, c.log.heldSince(c.ttlsAfter, c.ttls))
 	if err != nil {
 		return h, err
 	}
@@ -140,7 +140,7 @@ func (c *Importer) copyLastWrites(ctx context.Context, fenced record.Revision) e
 	if c.log.revision != fenced {
 		return fmt.Errorf("etcd has moved from revision %d to %d, so its fence was lifted for a while", fenced, c.log.revision)
 	}
-	if err := c.log.checkSame(ctx, c.Etcd.Conn); err != nil {
+	if err := c.log.checkSame(ctx, c.Etcd); err != nil {
 		return err
 	}
 	return c.refreshUsers(ctx)
@@ -160,7 +160,7 @@ func (s *state) heldSince(revision record.Revision, ttls map[int64]int64) map[in
 
 // compaction returns the new cluster's compaction revision: etcd's, or the bucket's origin if that is later.
 func (c *Importer) compaction(ctx context.Context) (record.Revision, error) {
-	compacted, err := remote.Compacted(ctx, c.Etcd.Conn)
+	compacted, err := remote.Compacted(ctx, c.Etcd)
 	return max(compacted, c.attempt.Followed.Origin(c.log.revision)), err
 }
 

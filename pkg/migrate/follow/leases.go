@@ -19,7 +19,7 @@ type leaseCache struct {
 func newLeaseCache() leaseCache { return leaseCache{map[int64]int64{}, map[string]int64{}} }
 
 // lookUp returns the TTLs of the events' leases. It must see all events, and is unusable after an error.
-func (c leaseCache) lookUp(ctx context.Context, etcd *grpc.ClientConn, events []*mvccpb.Event) (map[int64]int64, error) {
+func (c leaseCache) lookUp(ctx context.Context, etcd grpc.ClientConnInterface, events []*mvccpb.Event) (map[int64]int64, error) {
 	ttls := map[int64]int64{}
 	var unknown []int64
 	for _, e := range events {

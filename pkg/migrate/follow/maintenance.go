@@ -183,7 +183,7 @@ func (m *maintenance) compareKeys(ctx context.Context, file *etcdsnap.File, at r
 
 // compact makes a pass of the compactor, unless following has ended. The pass needs no lock, because followers take turns.
 func (m *maintenance) compact(ctx context.Context) error {
-	compacted, err := remote.Compacted(ctx, m.o.Etcd.Conn)
+	compacted, err := remote.Compacted(ctx, m.o.Etcd)
 	if err != nil {
 		return err
 	}

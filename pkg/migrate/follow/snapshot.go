@@ -57,14 +57,14 @@ func (f *Follower) continueFromSnapshot(ctx context.Context, encrypted bool) err
 // gap. It must also be above etcd's compaction revision, because a snapshot in the bucket holds all changes of its last revision.
 func (f *Follower) checkSnapshotPossible(ctx context.Context) (current record.Revision, err error) {
 	err = f.o.Etcd.Do(ctx, func(member *remote.Endpoint) (err error) {
-		current, err = checkNotBehind(ctx, member.Conn, max(f.log.revision, f.Report().Revision))
+		current, err = checkNotBehind(ctx, member, max(f.log.revision, f.Report().Revision))
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
 	f.confirmEtcd()
-	switch compacted, err := remote.Compacted(ctx, f.o.Etcd.Conn); {
+	switch compacted, err := remote.Compacted(ctx, f.o.Etcd); {
 	case err != nil:
 		return 0, err
 	case current <= f.gap.revision:
@@ -77,7 +77,7 @@ func (f *Follower) checkSnapshotPossible(ctx context.Context) (current record.Re
 
 // checkRoom returns fsutil.ErrNoRoom unless a snapshot of etcd fits into the directory for temporary files.
 func (f *Follower) checkRoom(ctx context.Context) error {
-	db, err := remote.ReadDatabase(ctx, f.o.Etcd.Conn)
+	db, err := remote.ReadDatabase(ctx, f.o.Etcd)
 	if err != nil {
 		return err
 	}

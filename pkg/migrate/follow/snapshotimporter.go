@@ -72,7 +72,7 @@ func (si *SnapshotImporter) checkPermissions(ctx context.Context) error {
 	if err := checkMayCutOver(ctx, si.Bucket.Store, "operator-admin", keys...); err != nil {
 		return err
 	}
-	revision, err := remote.Revision(ctx, si.Etcd.Conn)
+	revision, err := remote.Revision(ctx, si.Etcd)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (si *SnapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) err
 			return err
 		}
 	}
-	revision, err := remote.Revision(ctx, si.Etcd.Conn)
+	revision, err := remote.Revision(ctx, si.Etcd)
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (si *SnapshotImporter) Copy(ctx context.Context, fenced record.Revision) (n
 	var inEtcd, inBucket *compare.State
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() (err error) {
-		inEtcd, err = compare.ReadEtcd(ctx, si.Etcd.Conn, fenced, func(n, of int64) { si.Progress.At("keys of etcd", n, of) })
+		inEtcd, err = compare.ReadEtcd(ctx, si.Etcd, fenced, func(n, of int64) { si.Progress.At("keys of etcd", n, of) })
 		return err
 	})
 	both.Go(func() (err error) {

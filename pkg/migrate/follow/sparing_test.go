@@ -44,7 +44,7 @@ func TestBacklogLimits(t *testing.T) {
 			etcd, err := remote.New(remote.Config{Endpoints: []string{"http://127.0.0.1:2379"}, Dialer: dial})
 			testutil.Must(w, err)
 			defer etcd.Close()
-			err = New(Options{Dir: w.dir}).checkBacklog(w.Context(), etcd.Conn, 1, 1+record.Revision(c.backlog))
+			err = New(Options{Dir: w.dir}).checkBacklog(w.Context(), etcd, 1, 1+record.Revision(c.backlog))
 			if isGap := errors.As(err, new(*gapError)); (err == nil) != c.watched || isGap == c.watched {
 				w.Errorf("%+v: the error is %v", c, err)
 			}

@@ -48,7 +48,7 @@ func (k knownUsers) toStore() *userSet {
 func (k knownUsers) mustRead() bool { return k.areOld() && k.toStore() == nil }
 
 func askAuthVersion(ctx context.Context, etcd *remote.Client) (authVersion, error) {
-	status, err := pb.NewAuthClient(etcd.Conn).AuthStatus(ctx, &pb.AuthStatusRequest{})
+	status, err := pb.NewAuthClient(etcd).AuthStatus(ctx, &pb.AuthStatusRequest{})
 	if err != nil {
 		return authVersion{}, fmt.Errorf("reading the state of etcd's Auth: %w", err)
 	}

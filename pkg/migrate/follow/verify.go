@@ -18,7 +18,7 @@ func (f *Follower) verify(ctx context.Context, member *remote.Endpoint) error {
 	default:
 		member = w.feed.member
 	}
-	if err := f.log.checkSame(ctx, member.Conn); err != nil {
+	if err := f.log.checkSame(ctx, member); err != nil {
 		return err
 	}
 	if err := f.beginWatch(ctx, member, f.log.revision); err != nil {
@@ -41,11 +41,11 @@ func (f *Follower) beginWatch(ctx context.Context, member *remote.Endpoint, from
 	if f.watch != nil {
 		return nil
 	}
-	current, err := checkNotBehind(ctx, member.Conn, max(from, f.Report().Revision))
+	current, err := checkNotBehind(ctx, member, max(from, f.Report().Revision))
 	if err != nil {
 		return err
 	}
-	if err := f.checkBacklog(ctx, member.Conn, from, current); err != nil {
+	if err := f.checkBacklog(ctx, member, from, current); err != nil {
 		return err
 	}
 	f.startWatch(member, from)

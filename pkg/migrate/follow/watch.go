@@ -28,7 +28,7 @@ func newWatch(member *remote.Endpoint, from record.Revision, o feedOptions) *wat
 // withWatch calls the given function with a new watch. After an outage, it does so again with another member.
 func (l *log) withWatch(ctx context.Context, etcd *remote.Client, dir string, use func(*watch) error) error {
 	return etcd.Do(ctx, func(member *remote.Endpoint) error {
-		if err := l.checkSame(ctx, member.Conn); err != nil {
+		if err := l.checkSame(ctx, member); err != nil {
 			return err
 		}
 		w := newWatch(member, l.revision, feedOptions{interval: DefaultInterval, dir: dir, checkBacklog: anyBacklog})

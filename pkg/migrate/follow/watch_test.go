@@ -164,9 +164,9 @@ func TestReplacedFollowerSendsNothing(t *testing.T) {
 func TestRevisionMustNotFall(t *testing.T) {
 	whileCopying(t, func(c *copying) {
 		w := c.watch(c.TempDir())
-		testutil.Must(c, c.log.checkSame(c.Context(), c.member.Conn))
+		testutil.Must(c, c.log.checkSame(c.Context(), c.member))
 		c.etcd.revision.Store(1)
-		for _, err := range []error{c.log.checkSame(c.Context(), c.member.Conn), w.sync(c.Context())} {
+		for _, err := range []error{c.log.checkSame(c.Context(), c.member), w.sync(c.Context())} {
 			if !errors.As(err, new(*behindError)) {
 				c.Errorf("got the error %v, want a behindError", err)
 			}
@@ -288,7 +288,7 @@ func TestLeaseIsLookedUpOnceWhileItHasKeys(t *testing.T) {
 			{events{del("a", 3), put("c", 4, 4, 1, 7)}, 2},
 			{events{del("c", 5)}, 0},
 		} {
-			ttls, err := cache.lookUp(c.Context(), c.member.Conn, step.events)
+			ttls, err := cache.lookUp(c.Context(), c.member, step.events)
 			testutil.Must(c, err)
 			testutil.Equal(c, "the TTL", ttls[7], step.ttl)
 		}

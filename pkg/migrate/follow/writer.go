@@ -158,7 +158,7 @@ func (f *Follower) update(ctx context.Context, change func(*registry.Cutover)) e
 
 // members lists etcd's members, for the commands that an export prints, and for the nodes that will take their ports.
 func (f *Follower) members(ctx context.Context) (voters, learners []registry.Member, err error) {
-	list, err := pb.NewClusterClient(f.o.Etcd.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+	list, err := pb.NewClusterClient(f.o.Etcd).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
 		return nil, nil, fmt.Errorf("listing etcd's members: %w", err)
 	}

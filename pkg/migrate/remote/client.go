@@ -24,11 +24,9 @@ const (
 	retryPause = 100 * time.Millisecond
 )
 
-// Client is a connection to one etcd cluster. After an outage it repeats a
-// request with other members, so all requests must be idempotent. It is safe for concurrent use.
+// Client is a connection to one etcd cluster, for etcd's generated clients. After an outage it repeats a request with
+// other members, so all requests must be idempotent. It is safe for concurrent use.
 type Client struct {
-	Conn *grpc.ClientConn // for etcd's generated clients
-
 	config    Config
 	clusterID atomic.Uint64
 	expects   atomic.Bool
@@ -40,11 +38,8 @@ type Client struct {
 }
 
 // New returns a Client for the endpoints, of which there must be at least one. It sends no request.
-func New(config Config) (_ *Client, err error) {
+func New(config Config) (*Client, error) {
 	c := &Client{config: config}
-	if c.Conn, err = facade(c); err != nil {
-		return nil, err
-	}
 	for _, url := range config.Endpoints {
 		e, err := c.dial(url)
 		if err != nil {
@@ -58,9 +53,8 @@ func New(config Config) (_ *Client, err error) {
 
 // Close closes all connections.
 func (c *Client) Close() {
-	_ = c.Conn.Close() // it fails only if it is closed already
 	for _, e := range c.Endpoints() {
-		e.close()
+		e.direct.close()
 	}
 }
 

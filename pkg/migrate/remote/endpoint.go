@@ -30,8 +30,7 @@ var ErrOtherCluster = errors.New("the server belongs to another cluster")
 
 // Endpoint is a Client's connection to one URL.
 type Endpoint struct {
-	URL  string
-	Conn *grpc.ClientConn // for etcd's generated clients
+	URL string
 
 	client *Client
 	direct *link
@@ -44,17 +43,7 @@ func (c *Client) dial(url string) (*Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Endpoint{URL: url, client: c, direct: direct}
-	if e.Conn, err = facade(e); err != nil {
-		direct.close()
-		return nil, err
-	}
-	return e, nil
-}
-
-func (e *Endpoint) close() {
-	_ = e.Conn.Close()
-	e.direct.close()
+	return &Endpoint{URL: url, client: c, direct: direct}, nil
 }
 
 // Invoke implements grpc.ClientConnInterface. It logs in if there is no valid token.

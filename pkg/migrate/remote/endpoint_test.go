@@ -37,7 +37,7 @@ func TestMemberThatStaysBusyGivesItsReason(t *testing.T) {
 			defer c.Close()
 
 			began := time.Now()
-			_, err = LeaseTTLs(t.Context(), c.Endpoints()[0].Conn, []int64{1})
+			_, err = LeaseTTLs(t.Context(), c.Endpoints()[0], []int64{1})
 			if !errors.Is(err, rpctypes.ErrGRPCTimeoutWaitAppliedIndex) {
 				t.Errorf("with a timeout of %v, the error is %v", timeout, err)
 			}
@@ -55,7 +55,7 @@ func TestPatienceWithAnUnreachableServer(t *testing.T) {
 			defer c.Close()
 
 			began := time.Now()
-			_, err = Revision(t.Context(), c.Conn)
+			_, err = Revision(t.Context(), c)
 			if err == nil {
 				t.Error("the request succeeded, want an error")
 			}

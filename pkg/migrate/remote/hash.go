@@ -69,7 +69,7 @@ type memberHash struct {
 func compareMembers(ctx context.Context, members []Member, latest bool) (err error) {
 	var committed record.Revision
 	for _, m := range members {
-		revision, err := Revision(ctx, m.Endpoint.Conn)
+		revision, err := Revision(ctx, m.Endpoint)
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func compareMembers(ctx context.Context, members []Member, latest bool) (err err
 // revision is not asked for a hash.
 func (m Member) hash(ctx context.Context, committed record.Revision, latest bool) (memberHash, error) {
 	e := m.Endpoint
-	applied, err := Revision(ctx, e.Conn)
+	applied, err := Revision(ctx, e)
 	if err != nil || applied < committed {
 		return memberHash{member: m.Name, revision: applied}, err
 	}

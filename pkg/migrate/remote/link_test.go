@@ -74,11 +74,11 @@ func TestFailedMemberBehindABalancerIsLeft(t *testing.T) {
 				c, _ := behindBalancer(t, failure, works)
 				ctx, endWatch := context.WithCancel(t.Context())
 				defer endWatch()
-				watch, err := pb.NewWatchClient(c.Conn).Watch(ctx)
+				watch, err := pb.NewWatchClient(c).Watch(ctx)
 				testutil.Must(t, err)
 				time.Sleep(time.Minute)
 
-				_, err = Revision(t.Context(), c.Conn)
+				_, err = Revision(t.Context(), c)
 				testutil.Must(t, err)
 
 				testutil.Must(t, watch.Send(&pb.WatchRequest{}))
@@ -98,7 +98,7 @@ func TestEtcdWithoutALeaderGetsFewConnections(t *testing.T) {
 		c, dials := behindBalancer(t, hasNoLeader)
 		began := time.Now()
 		for range 10 {
-			if _, err := Revision(t.Context(), c.Conn); err == nil {
+			if _, err := Revision(t.Context(), c); err == nil {
 				t.Fatal("a read has succeeded")
 			}
 		}

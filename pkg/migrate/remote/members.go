@@ -77,7 +77,7 @@ func reachedVoters(members []Member) []Member {
 }
 
 func (c *Client) listMembers(ctx context.Context, find func(*pb.Member) Member) ([]Member, error) {
-	list, err := pb.NewClusterClient(c.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+	list, err := pb.NewClusterClient(c).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
 		return nil, fmt.Errorf("listing etcd's members: %w", err)
 	}
@@ -163,7 +163,7 @@ func (c *Client) reach(ctx context.Context, url string, id uint64) (e *Endpoint,
 		err = errors.New(url + " leads to another member")
 	}
 	if err != nil {
-		e.close()
+		e.direct.close()
 		return nil, "", err
 	}
 	e.ofOneMember = true

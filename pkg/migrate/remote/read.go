@@ -17,7 +17,7 @@ import (
 
 // Revision returns etcd's current revision. The member that answers has then applied every change
 // that was acknowledged before the call.
-func Revision(ctx context.Context, conn *grpc.ClientConn) (record.Revision, error) {
+func Revision(ctx context.Context, conn grpc.ClientConnInterface) (record.Revision, error) {
 	resp, err := readNothing(ctx, conn, 0)
 	if err != nil {
 		return 0, fmt.Errorf("reading etcd's revision: %w", err)
@@ -25,13 +25,13 @@ func Revision(ctx context.Context, conn *grpc.ClientConn) (record.Revision, erro
 	return record.Revision(resp.GetHeader().GetRevision()), nil
 }
 
-func readNothing(ctx context.Context, conn *grpc.ClientConn, at record.Revision) (*pb.RangeResponse, error) {
+func readNothing(ctx context.Context, conn grpc.ClientConnInterface, at record.Revision) (*pb.RangeResponse, error) {
 	return pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("/"), CountOnly: true, Revision: int64(at)})
 }
 
 // Compacted returns etcd's compaction revision, or 0. It bisects, because the requests that return
 // that revision can make etcd read its whole history.
-func Compacted(ctx context.Context, conn *grpc.ClientConn) (record.Revision, error) {
+func Compacted(ctx context.Context, conn grpc.ClientConnInterface) (record.Revision, error) {
 	var gone record.Revision
 	readable, err := Revision(ctx, conn)
 	if err != nil {
@@ -55,12 +55,12 @@ func Compacted(ctx context.Context, conn *grpc.ClientConn) (record.Revision, err
 }
 
 // Leases returns the granted TTL of each lease, by id, and the revision at which they were listed.
-func Leases(ctx context.Context, conn *grpc.ClientConn) (map[int64]int64, record.Revision, error) {
+func Leases(ctx context.Context, conn grpc.ClientConnInterface) (map[int64]int64, record.Revision, error) {
 	return LeasesGiven(ctx, conn, nil)
 }
 
 // LeasesGiven is like Leases, and doesn't ask for the known TTLs.
-func LeasesGiven(ctx context.Context, conn *grpc.ClientConn, known map[int64]int64) (map[int64]int64, record.Revision, error) {
+func LeasesGiven(ctx context.Context, conn grpc.ClientConnInterface, known map[int64]int64) (map[int64]int64, record.Revision, error) {
 	list, err := pb.NewLeaseClient(conn).LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
 	if err != nil {
 		return nil, 0, fmt.Errorf("reading etcd's leases: %w", err)
@@ -83,7 +83,7 @@ func LeasesGiven(ctx context.Context, conn *grpc.ClientConn, known map[int64]int
 const leaseLookups = 32
 
 // LeaseTTLs returns the granted TTL of each of these leases that has not ended.
-func LeaseTTLs(ctx context.Context, conn *grpc.ClientConn, ids []int64) (map[int64]int64, error) {
+func LeaseTTLs(ctx context.Context, conn grpc.ClientConnInterface, ids []int64) (map[int64]int64, error) {
 	var mu sync.Mutex
 	ttls := make(map[int64]int64, len(ids))
 	lookups, ctx := errgroup.WithContext(ctx)

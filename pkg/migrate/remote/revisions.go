@@ -22,7 +22,7 @@ func (c *Client) CheckRevisions(ctx context.Context) error {
 		var readings []reading
 		for range revisionRounds {
 			for i, m := range members {
-				revision, err := Revision(ctx, m.Endpoint.Conn)
+				revision, err := Revision(ctx, m.Endpoint)
 				if err != nil { // a member that is cut off must not hide a difference between the others
 					members, readings = slices.Delete(members, i, i+1), nil
 					break

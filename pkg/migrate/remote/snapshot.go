@@ -37,7 +37,7 @@ type Database struct {
 }
 
 // ReadDatabase asks a member for the sizes of its database.
-func ReadDatabase(ctx context.Context, conn *grpc.ClientConn) (Database, error) {
+func ReadDatabase(ctx context.Context, conn grpc.ClientConnInterface) (Database, error) {
 	resp, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return Database{}, fmt.Errorf("asking for the size of etcd's database: %w", err)
@@ -89,10 +89,10 @@ func (c *Client) SnapshotWith(ctx context.Context, o SnapshotOptions) (f *etcdsn
 }
 
 func (e *Endpoint) snapshot(ctx context.Context, o SnapshotOptions) (*etcdsnap.File, error) {
-	if _, err := Revision(ctx, e.Conn); err != nil { // a snapshot by itself is only as new as its member
+	if _, err := Revision(ctx, e); err != nil { // a snapshot by itself is only as new as its member
 		return nil, err
 	}
-	before, err := ReadDatabase(ctx, e.Conn)
+	before, err := ReadDatabase(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (e *Endpoint) snapshot(ctx context.Context, o SnapshotOptions) (*etcdsnap.F
 // monitorGrowth returns nil when ctx ends, or the error of checkGrowth.
 func (e *Endpoint) monitorGrowth(ctx context.Context, before Database, optional bool) error {
 	for wait.For(ctx, growthInterval) == nil {
-		now, err := ReadDatabase(ctx, e.Conn)
+		now, err := ReadDatabase(ctx, e)
 		if err != nil { // a busy member may miss a request, and a failed one ends the download
 			continue
 		}
@@ -162,7 +162,7 @@ func (e *Endpoint) download(ctx context.Context, w io.Writer, progress func(byte
 	defer cancel()
 	silence := time.AfterFunc(requestTimeout, cancel)
 	defer silence.Stop()
-	stream, err := pb.NewMaintenanceClient(e.Conn).Snapshot(ctx, &pb.SnapshotRequest{})
+	stream, err := pb.NewMaintenanceClient(e).Snapshot(ctx, &pb.SnapshotRequest{})
 	if err != nil {
 		return err
 	}

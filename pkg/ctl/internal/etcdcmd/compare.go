@@ -85,7 +85,7 @@ func runCompare(c *command.Call) (command.Result, error) {
 		}
 		diff, at = compare.DiffKeys, cmp.Or(at, end.Last.Revision)
 	}
-	inEtcd, err := compare.ReadEtcd(c.Context, etcd.Conn, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
+	inEtcd, err := compare.ReadEtcd(c.Context, etcd, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
 	if err != nil {
 		return nil, err
 	}

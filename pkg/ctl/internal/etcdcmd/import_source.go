@@ -77,7 +77,7 @@ func liveEtcd(c *command.Call, from string) (etcdimport.Opener, error) {
 		defer etcd.Close()
 		c.Progress.Step("reading %s", from)
 		o.Progress = func(n, of int64) { c.Progress.At("keys", n, of) }
-		f, err := etcdsnap.Fetch(ctx, etcd.Conn, o)
+		f, err := etcdsnap.Fetch(ctx, etcd, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", from, withRemedy(err))
 		}

@@ -98,7 +98,7 @@ func connectEtcd(c *command.Call) (*keyWriter, error) {
 	}
 	var members []pb.KVClient
 	for _, e := range etcd.Endpoints() { // one by one, because undo must know when it repeats a write
-		members = append(members, pb.NewKVClient(e.Conn))
+		members = append(members, pb.NewKVClient(e))
 	}
 	return &keyWriter{cluster: undo.NewCluster(members...), etcd: etcd}, nil
 }
@@ -118,7 +118,7 @@ func connectImport(c *command.Call) (*keyWriter, error) {
 		return nil, err
 	}
 	// A user who may write only a prefix can't read the revision, but the refusal shows that etcd answers.
-	_, err = remote.Revision(c.Context, w.etcd.Conn)
+	_, err = remote.Revision(c.Context, w.etcd)
 	if err != nil && !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		w.close()
 		return nil, err
@@ -169,7 +169,7 @@ func prepareListing(c *command.Call, b *command.Bucket, doc registry.Cutover) er
 // awaitLatest waits until the bucket has etcd's present revision. If the bucket stays behind, it
 // warns, and returns the bucket's last revision. Otherwise it returns 0.
 func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) (record.Revision, error) {
-	current, err := remote.Revision(c.Context, etcd.Conn)
+	current, err := remote.Revision(c.Context, etcd)
 	if err != nil {
 		return 0, err
 	}

@@ -30,7 +30,7 @@ const (
 func NewID() ID { return firstID + rand.N(ids) }
 
 // Raise fences etcd, and checks that it refuses a write. It is idempotent.
-func (id ID) Raise(ctx context.Context, etcd *grpc.ClientConn) error {
+func (id ID) Raise(ctx context.Context, etcd grpc.ClientConnInterface) error {
 	if err := id.send(ctx, etcd, pb.AlarmRequest_ACTIVATE); err != nil {
 		return fmt.Errorf("fencing etcd: %w", err)
 	}
@@ -43,14 +43,14 @@ func (id ID) Raise(ctx context.Context, etcd *grpc.ClientConn) error {
 }
 
 // Lift removes the fence. It is idempotent.
-func (id ID) Lift(ctx context.Context, etcd *grpc.ClientConn) error {
+func (id ID) Lift(ctx context.Context, etcd grpc.ClientConnInterface) error {
 	if err := id.send(ctx, etcd, pb.AlarmRequest_DEACTIVATE); err != nil {
 		return fmt.Errorf("lifting etcd's fence: %w", err)
 	}
 	return nil
 }
 
-func (id ID) send(ctx context.Context, etcd *grpc.ClientConn, action pb.AlarmRequest_AlarmAction) error {
+func (id ID) send(ctx context.Context, etcd grpc.ClientConnInterface, action pb.AlarmRequest_AlarmAction) error {
 	req := &pb.AlarmRequest{Action: action, MemberID: uint64(id), Alarm: pb.AlarmType_CORRUPT}
 	_, err := pb.NewMaintenanceClient(etcd).Alarm(ctx, req)
 	return err
@@ -63,7 +63,7 @@ type Alarms struct {
 }
 
 // Alarms lists etcd's alarms, linearizably.
-func (id ID) Alarms(ctx context.Context, etcd *grpc.ClientConn) (a Alarms, err error) {
+func (id ID) Alarms(ctx context.Context, etcd grpc.ClientConnInterface) (a Alarms, err error) {
 	resp, err := pb.NewMaintenanceClient(etcd).Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
 	if err != nil {
 		return a, fmt.Errorf("listing etcd's alarms: %w", err)
