@@ -223,7 +223,7 @@ func timelessText(s *side, resp fmt.Stringer, err error) string {
 }
 
 // timed matches headers and key revisions.
-var timed = regexp.MustCompile(`header:<[^>]*> ?|(create|mod)_revision:\d+ ?`)
+var timed = regexp.MustCompile(`header:\{[^}]*\} *|(create|mod)_revision:\d+ *`)
 
 func (s *side) token(ctx context.Context, user string) (string, error) {
 	resp, err := pb.NewAuthClient(s.conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: user})
