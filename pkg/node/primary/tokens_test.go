@@ -18,6 +18,7 @@ func TestSigningSecretIsDropped(t *testing.T) {
 	testutil.Bubble(t, func(t *testing.T) {
 		m := newWorld(t).machine("a")
 		m.mustStart()
+		time.Sleep(time.Second) // this term must have looked for a secret before there is one
 		_, err := m.term.users.term.propose(trusted(t), nil, written(nil), func(w *keyspace.Working, s keyspace.Stamp) (any, *keyspace.Change, error) {
 			head := record.Record{Key: []byte(record.AuthKey), Value: []byte(`{"enabled":true,"revision":1,"secret":"c2VjcmV0"}`), Created: true, Version: 1}
 			ch, err := w.ChangeAuth([]record.Record{head}, s)
