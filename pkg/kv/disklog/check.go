@@ -149,7 +149,7 @@ func (l *Log) Scrub(ctx context.Context) {
 		if wait.For(ctx, scrubInterval) != nil {
 			return
 		}
-		// These checks come last, because Open has run them before the first pass. The error is ignored because l.read
+		// These checks come last, because Open has run them before the first pass. The error is ignored because db.read
 		// reports any damage.
 		_ = l.db.read(ctx, "check the local copy", func(tx sqlfile.Querier) error {
 			_, err := verifyMeta(ctx, tx)

@@ -46,7 +46,8 @@ func mayCompact(compacted, published, rev record.Revision) error {
 	return nil
 }
 
-// AwaitPurged blocks until the space of all compacted records is no longer in use, or ctx is done.
+// AwaitPurged blocks until the purge has gone as far as the logged position and the open copies allow, and its space is
+// no longer in use, or until ctx is done.
 func (l *Log) AwaitPurged(ctx context.Context) error {
 	p := l.purger
 	return p.rested.Await(ctx, nil, func() bool {

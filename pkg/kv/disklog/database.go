@@ -35,7 +35,7 @@ const dbName = "netsy.db"
 //
 // A reader gets a SQLite transaction that continues into the journal's records (read). It neither folds nor blocks the writer.
 //
-// The locks are taken in this order: publishMu, tailMu, the writer's mutex, installMu.
+// The locks are taken in this order: a Load's mutex, publishMu, tailMu, the writer's mutex, collecting, installMu.
 type database struct {
 	logger  hclog.Logger
 	metrics *Metrics

@@ -27,7 +27,8 @@ func (l *Log) KeyReader() *KeyReader { return &KeyReader{db: l.db, values: l.val
 // CompactRevision is the same as Log.CompactRevision.
 func (k *KeyReader) CompactRevision() record.Revision { return k.db.compactRevision() }
 
-// Hold keeps the state at rev, and all later ones, from being purged until Release is called with the same revision.
+// Hold keeps the state at rev, and all later ones, from being purged until Release is called with the same revision. It
+// doesn't stop a purge that an earlier compaction has allowed, nor a load.
 func (k *KeyReader) Hold(rev record.Revision) { k.purger.holds.add(rev) }
 
 // Release ends one Hold.

@@ -160,7 +160,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 		}
 		*next = loaded(*next, last, purged)
 		next.Counts = l.stage.counts
-		db.logged.Store(&next.logged) // the position is in the object log even if this transaction fails
+		db.logged.Store(&next.logged) // or the next transaction would save the old position again
 		stored, err := w.stored()
 		if err == nil && stored.tail != last {
 			err = fmt.Errorf("mvcc: staged records end at %v, not %v", stored.tail, last)

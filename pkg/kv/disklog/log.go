@@ -72,7 +72,8 @@ func (o *Options) setDefaults() error {
 
 // Log is one node's history on disk. Its methods are safe for concurrent use, and writes are serialized.
 //
-// The history is a sequence of revisions, which Append extends and syncs. Four marks move along it, in this order:
+// The history is a sequence of revisions, which Append extends and syncs. Four marks move along it. Once the caller has
+// published its state after a start or a load, they are in this order:
 //
 //	purged < compaction revision ≤ published revision ≤ tail
 //
@@ -84,7 +85,7 @@ func (o *Options) setDefaults() error {
 // The Log also keeps the node's promises in elections. It checks and stores them in the same step as records, so no record
 // of a deposed Primary can follow a promise to its successor.
 //
-// The Log's parts share nothing but the database, which owns the files and their transactions. The purger works in the
+// The Log's parts are built on the database, which owns the files and their transactions. The purger works in the
 // background, a Load replaces the whole history by a snapshot, and RecordReader and KeyReader only read.
 type Log struct {
 	*RecordReader

@@ -51,8 +51,8 @@ func (d *durable) checked() []*int64 {
 }
 
 // counts returns the fields that the checksum can't cover, because an earlier version's downgrade changes or drops
-// their columns without incrementing start_count. They are verified in other ways: d.keyBlocks is compared with the key
-// table, and d.slack has a checksummed copy.
+// their columns without incrementing start_count. They are verified in other ways: d.KeyBlocks is compared with the key
+// table, and d.Slack has a checksummed copy.
 func (d *durable) counts() []*int64 { return []*int64{&d.KeyBlocks, &d.Slack} }
 
 func (d *durable) checksum() int64 {

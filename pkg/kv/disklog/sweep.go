@@ -144,7 +144,7 @@ func (w *sweeper) finish(sw *sweep) error {
 type stretch struct {
 	table  *block.Table
 	old    []block.Block
-	dead   int64      // bytes of dead values, as valueSpace counts them
+	dead   int64      // bytes of dead values, as block.ValueSpace counts them
 	judged kvbase.Pos // the last value that ends in the stretch
 
 	rewrite bool

@@ -357,7 +357,7 @@ func (w *writer) exec(query string) error {
 	return err
 }
 
-// execute runs BEGIN or COMMIT, and returns the error from executing the statement. The function run is unsuitable for
+// execute runs BEGIN or COMMIT, and returns the error from executing the statement. sqlfile.Run is unsuitable for
 // these statements, because it reads no row and only returns the error from resetting the statement.
 func execute(stmt driver.Stmt) error {
 	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)

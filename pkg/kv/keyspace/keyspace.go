@@ -13,8 +13,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// History is the stored records, as far as a Keyspace needs them. disklog.KeyReader implements it, and describes each
-// method in full.
+// History is the stored records, as far as a Keyspace needs them. In a node it is a disklog.KeyReader.
+//
+// Any read may fail because the disk does, or with ErrCorrupt. Replay, EntryAt and Undo return ErrCompacted if a compaction
+// has made their revision unreadable, and never mix the records of two states.
 type History interface {
 	// CompactRevision returns the oldest revision that clients may read.
 	CompactRevision() record.Revision
@@ -32,6 +34,7 @@ type History interface {
 	// the revision modified, or there is none and modified is 0.
 	EntryAt(ctx context.Context, key []byte, at, now, modified record.Revision) (*kvbase.Entry, error)
 	// Undo calls fn for each of the keys that changed between two revisions, with its record at the earlier one, or nil.
+	// The arguments are valid until fn returns. With onlyNames, the record needs only its key.
 	Undo(ctx context.Context, keys kvbase.KeyRange, at, now record.Revision, onlyNames bool, fn func(key []byte, then *kvbase.Entry)) error
 
 	// Hold keeps the values of the state at rev, and of all later ones, until Release is called with the same revision.

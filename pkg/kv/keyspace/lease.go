@@ -22,11 +22,11 @@ func (w *Working) GrantLease(id, ttl int64, stamp Stamp) *Change {
 	return ch
 }
 
-// EndLease deletes the given keys in one revision, skipping any that are not attached to the lease. If the argument
+// EndLease deletes the given keys, which must be distinct, in one revision, skipping any that are not attached to the lease. If the argument
 // last is true, it also deletes the lease's record. Otherwise it sets the record's TTL to 0, so that a later Primary
 // finishes the revocation instead of renewing the lease. The change is nil if there was nothing to do.
 //
-// It can fail with ErrDisk, or with a *limit.Error for more keys than DeletableAtOnce allows. Nothing has changed after
+// It can fail with a read's error, or with a *limit.Error for more keys than DeletableAtOnce allows. Nothing has changed after
 // an error.
 func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp) (*Change, error) {
 	gone := make([]*item, 0, len(keys))

@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// leaseAges locates the last record of record.LeaseAgesKey. It is part of the state in memory: the
-// index of record kinds would miss the records that an earlier version has stored as a replica.
+// leaseAges locates the last record of record.LeaseAgesKey. It is part of the state, because the history can't
+// find that record without a scan.
 type leaseAges record.KeyState
 
 // observe is called with the internal records in order.

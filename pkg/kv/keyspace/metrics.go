@@ -29,6 +29,6 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		valueBytes:     with.NewGauge(prometheus.GaugeOpts{Name: "netsy_mvcc_value_cache_bytes", Help: "Memory used by cached values of live keys."}),
 		valueEvictions: with.NewCounter(prometheus.CounterOpts{Name: "netsy_mvcc_value_evictions_total", Help: "Values of live keys evicted from memory."}),
 		listsYielded:   with.NewCounter(prometheus.CounterOpts{Name: "netsy_mvcc_lists_yielded_seconds_total", Help: "Time that long lists waited because writes were late."}),
-		stateSeconds:   with.NewGauge(prometheus.GaugeOpts{Name: "netsy_mvcc_state_load_duration_seconds", Help: "Duration of the last load from SQLite into memory."}),
+		stateSeconds:   with.NewGauge(prometheus.GaugeOpts{Name: "netsy_mvcc_state_load_duration_seconds", Help: "Duration of the last load from the disk into memory."}),
 	}
 }

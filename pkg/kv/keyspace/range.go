@@ -18,7 +18,7 @@ import (
 // uncached values from the history. The header has sn's revision, or a later published one if sn was compacted during the
 // read. Count is exact regardless of the limit. The returned KeyValues are shared and must not be modified.
 //
-// It can fail with ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk, ErrOvertaken or a *limit.Error.
+// It can fail with ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), a read's error, ErrOvertaken or a *limit.Error.
 func (k *Keyspace) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
 	return k.RangeWithin(ctx, sn, req, 0)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// load advances w to the given revision by replaying stored records. It reads no values, except those of users and roles.
-func (w *Working) load(ctx context.Context, to record.Revision) error {
+// replayTo advances w to the given revision by replaying stored records. It reads no values, except those of users and roles.
+func (w *Working) replayTo(ctx context.Context, to record.Revision) error {
 	to = max(to, w.rev)
 	r := &replay{w: w, cache: w.keyspace.values.cache}
 	if err := w.keyspace.history.Replay(ctx, w.rev, to, r); err != nil {
@@ -31,7 +31,7 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 	return nil
 }
 
-// replay is the kvbase.Replayer of Working.load.
+// replay is the kvbase.Replayer of Working.replayTo.
 type replay struct {
 	w     *Working
 	cache *valueCache

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// revisionSize is the size of a revision that is about to be written. Every write computes it, and passes it to
+// revisionSize is the size of a revision that is about to be written. Every write of unbounded size computes it, and passes it to
 // Working.begin, before changing anything.
 type revisionSize struct {
 	records  int64 // see limit.Revision

@@ -74,7 +74,7 @@ func (t *WriteTxn) Close() { t.keyspace.history.Release(t.began) }
 // of the chosen branches in order, each seeing the earlier ones. All writes share one revision. The change is nil if
 // nothing was written. The response is complete only after t.Finish.
 //
-// It can fail with ErrReadAhead, ErrKeyNotFound, ErrCompacted, ErrFutureRev, a *limit.Error, ErrDisk, or an error from
+// It can fail with ErrReadAhead, ErrKeyNotFound, ErrCompacted, ErrFutureRev, a *limit.Error, a read's error, or an error from
 // stamp.LeaseValid or stamp.Admit. Nothing has changed after an error.
 func (w *Working) Txn(t *WriteTxn, stamp Stamp) (*etcdserverpb.TxnResponse, *Change, error) {
 	t.base = w.rev

@@ -80,7 +80,7 @@ const (
 )
 
 // NeedsPrevious reports whether r's event gets its previous value even if that requires a disk read. After a revision's
-// first maxPrevious records, a delete event includes the previous value only if the value is cached. A watch that needs
+// first maxPrevious records, or maxPreviousBytes, a delete event includes the previous value only if the value is cached. A watch that needs
 // a missing value reads it from the history.
 func NeedsPrevious(r *record.Record) bool { return !r.Deleted || r.Sub < maxPrevious }
 
@@ -107,7 +107,7 @@ type Working struct {
 func (k *Keyspace) WorkingFrom(ctx context.Context, base *Snapshot, to record.Revision) (*Working, error) {
 	w := &Working{keyspace: k, tree: k.copyTree(base), rev: base.rev, auth: base.auth, ages: base.ages, written: new(unpublishedWrites)}
 	start := time.Now()
-	if err := w.load(ctx, to); err != nil {
+	if err := w.replayTo(ctx, to); err != nil {
 		return nil, fmt.Errorf("mvcc: load state: %w", err)
 	}
 	k.metrics.stateSeconds.Set(time.Since(start).Seconds())
@@ -184,7 +184,7 @@ func (w *Working) put(req *etcdserverpb.PutRequest, stamp Stamp, ch *Change) (*e
 }
 
 // DeleteRange deletes a key or a range of keys. The change is nil if no key matched. It can fail with ErrUnsupported,
-// ErrDisk or a *limit.Error. Nothing has changed after an error.
+// a read's error or a *limit.Error. Nothing has changed after an error.
 func (w *Working) DeleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp) (*etcdserverpb.DeleteRangeResponse, *Change, error) {
 	if err := checkDelete(req); err != nil {
 		return nil, nil, err
@@ -310,7 +310,7 @@ func (w *Working) remove(rev record.Revision, gone []*item) {
 	w.written.add(replacement{rev: rev, gone: gone})
 }
 
-// ApplyAll is like Apply for all records of one revision, but returns no events.
+// ApplyAll is like Apply for all records of one revision, but also takes packed deletions, and returns no events.
 func (w *Working) ApplyAll(recs []record.Record) error {
 	for i := range recs {
 		if !rangedel.Packed(&recs[i]) {
@@ -409,9 +409,9 @@ func tombstone(prev *item) record.Record {
 	}
 }
 
-// Apply replays the record that follows the current state, and returns its event (see NeedsPrevious). Internal records
+// Apply replays the unpacked record that follows the current state, and returns its event (see NeedsPrevious). Internal records
 // have no event. Apply retains none of r's memory, which may be part of a larger message. If the previous value can't
-// be read, it returns ErrDisk and changes nothing.
+// be read, it returns the History's error and changes nothing.
 func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) {
 	if r.Sub == 0 {
 		w.applied = 0
@@ -534,7 +534,7 @@ func (w *Working) at(key []byte) *item {
 	return &w.pivot
 }
 
-// value returns the item's key and value, or nil for a nil item. It may read from disk, and fail with ErrDisk.
+// value returns the item's key and value, or nil for a nil item. It may read from disk, and fail with a read's error.
 func (w *Working) value(it *item) (*mvccpb.KeyValue, error) {
 	return w.keyspace.values.get(context.Background(), forSequencer, it)
 }

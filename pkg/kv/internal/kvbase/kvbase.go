@@ -9,7 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Errors of reads. Package mvcc exports the first three, and package disklog the last.
+// Errors of reads. Other packages use the first three through package mvcc, which joins the two parts, and the
+// last through package disklog.
 var (
 	// ErrCompacted means that the revision is below the compaction revision.
 	ErrCompacted = errors.New("mvcc: required revision has been compacted")

@@ -6,8 +6,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Pos orders all records of the history. It has the revision in the high bits and the sub in the low bits. Blocks
-// are stored in this order.
+// Pos orders all records of the history. It has the revision in the high bits and the sub in the low bits.
 type Pos int64
 
 const (
@@ -15,7 +14,7 @@ const (
 	SubBits = 20
 	// MaxSub limits a revision to about a million records.
 	MaxSub = 1<<SubBits - 1
-	// MaxRevision leaves the bit below the sign free for IDAt. At a thousand writes a second it lasts 139 years.
+	// MaxRevision leaves the bit below the sign free, which the log uses in the ids of its rows. At a thousand writes a second it lasts 139 years.
 	MaxRevision record.Revision = 1<<(62-SubBits) - 1
 )
 

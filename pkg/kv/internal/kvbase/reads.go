@@ -15,7 +15,8 @@ type WantedValue struct {
 
 // Reading says for whom values are read. The zero value is a client's request.
 type Reading struct {
-	// Sequenced marks a read for which all writes wait. It never queues behind clients, and no compaction can overtake it.
+	// Sequenced marks a read for which all writes wait. It never queues behind clients. The caller reads its newest
+	// state, which no compaction can overtake, so a missing value is damage.
 	Sequenced bool
 	// Pace, if set, is called before each batch of values, with the batch's size. It may wait, or end the read with an error.
 	Pace func(ctx context.Context, bytes int64) error
