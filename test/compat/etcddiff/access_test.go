@@ -189,6 +189,9 @@ func TestSameAccess(t *testing.T) {
 func compareRPCs(t *testing.T, etcd *listenerClient, netsy []*listenerClient, authOn bool) {
 	isRoot := etcd.grpc(t.Context(), rpcNamed("UserList"), "{}") == ok
 	for _, r := range etcdRPCs() {
+		if r.name == "RangeStream" {
+			continue // etcd 3.6 has none
+		}
 		if r.name == "AuthDisable" && authOn && isRoot {
 			continue // it would succeed
 		}
