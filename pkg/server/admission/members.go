@@ -65,15 +65,26 @@ var ErrOldNode = errors.New("a process of a release before 0.11.0 is running")
 
 // checkVersions returns ErrOldNode while another node, or the leading elector, is too old and answers. A stopped node's
 // registration blocks nothing, or a cluster that was stopped as a whole could never be upgraded.
+//
+// It makes an exception if a recent node answers too. The cluster has then been upgraded, and one
+// forgotten machine must not keep all others from restarting.
 func checkVersions(ctx context.Context, members []member, p Process) error {
-	old := slices.DeleteFunc(slices.Clone(members), func(m member) bool { return !m.protocol.TooOld() })
 	// A lock that was just handed over states no protocol, so only an old node's registration makes an elector suspect.
-	if !slices.ContainsFunc(old, func(m member) bool { return m.role == roleNode }) {
+	if !slices.ContainsFunc(members, func(m member) bool { return m.role == roleNode && m.protocol.TooOld() }) {
 		return nil
 	}
-	old = slices.DeleteFunc(old, func(m member) bool { return m.role == roleNode && m.id == p.Node.NodeID })
+	var old, recent []member
+	for _, m := range members {
+		switch isNode := m.role == roleNode; {
+		case isNode && m.id == p.Node.NodeID:
+		case m.protocol.TooOld():
+			old = append(old, m)
+		case isNode:
+			recent = append(recent, m)
+		}
+	}
 	m := firstLive(ctx, p.Prober, probeTimeout, old)
-	if m == nil {
+	if m == nil || firstLive(ctx, p.Prober, probeTimeout, recent) != nil {
 		return nil
 	}
 	return fmt.Errorf("%w: %s answers at %s. Upgrade all nodes and electors to 0.11.0 first, or stop all of the older ones",

@@ -89,10 +89,26 @@ func TestCheckVersions(t *testing.T) {
 	}
 }
 
-func TestOldElector(t *testing.T) {
-	p := Process{ClusterID: "c", Prober: presences{"e:3": identity.Trusted}}
-	if err := checkVersions(t.Context(), membersOf(t, nodeAndElector(t)), p); !errors.Is(err, ErrOldNode) {
-		t.Errorf("an old elector answers, and the old node is stopped: got %v, want %v", err, ErrOldNode)
+// An old elector keeps a process from starting as an old node does, but neither does so beside an upgraded node.
+func TestOldProcessBesideOthers(t *testing.T) {
+	for _, version := range []protocol.Version{protocol.Oldest - 1, protocol.Oldest} {
+		store := nodeAndElector(t) // both are old
+		testutil.Must(t, registry.New(store, "c").RegisterNode(t.Context(), registry.Node{
+			NodeID: "u", Incarnation: "i", StartCount: 1, ClientURLs: []string{"https://u:1"}, PeerURLs: []string{"https://u:2"},
+			Protocol: version,
+		}))
+		for _, old := range []string{"n:2", "e:3"} {
+			for _, other := range []identity.Presence{identity.Absent, identity.Trusted} {
+				want := ErrOldNode
+				if version == protocol.Oldest && other == identity.Trusted {
+					want = nil
+				}
+				p := Process{ClusterID: "c", Prober: presences{old: identity.Trusted, "u:2": other}}
+				if err := checkVersions(t.Context(), membersOf(t, store), p); !errors.Is(err, want) {
+					t.Errorf("%s answers, beside version %d with presence %d: got %v, want %v", old, version, other, err, want)
+				}
+			}
+		}
 	}
 }
 
