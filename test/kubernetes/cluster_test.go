@@ -116,7 +116,7 @@ var explainedAlways = []harness.Explained{
 	{Pattern: regexp.MustCompile(`namespaces \\*"kube-system\\*" not found`), Reason: "the first start is still creating it; tried again"},
 	{Pattern: regexp.MustCompile(`"Failed to (watch|list)" err="(failed to list [^:]*: )?Get \\"https://127\.0\.0\.1:\d+/.*(context canceled|connection refused|EOF)"`),
 		Reason: "every test ends with stopping it, and its informers, which ask itself over HTTPS, end with it"},
-	{Pattern: regexp.MustCompile(`"Failed to watch" err="context canceled" .*reflector="[^"]*/factory\.go:`),
+	{Pattern: regexp.MustCompile(`"Failed to watch" err="context canceled" .*reflector="[^"]*/(factory|cache/reflector)\.go:`),
 		Reason: "the stop ended one of those informers between two attempts"},
 	{Pattern: regexp.MustCompile(`ClusterIP \[IPv4\]: 10\.96\.0\.1 for Service default/kubernetes is not allocated; repairing`),
 		Reason: "at the first start one informer may bring the service before another brings its address"},
