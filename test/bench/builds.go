@@ -128,7 +128,7 @@ const (
 )
 
 func (g *gateway) env() []string {
-	return []string{"NETSY_ALLOW_UNENCRYPTED=true", "AWS_ACCESS_KEY_ID=" + gatewayAccess, "AWS_SECRET_ACCESS_KEY=" + gatewaySecret, "AWS_REGION=" + gatewayRegion, noMetadata}
+	return []string{"AWS_ACCESS_KEY_ID=" + gatewayAccess, "AWS_SECRET_ACCESS_KEY=" + gatewaySecret, "AWS_REGION=" + gatewayRegion, noMetadata}
 }
 
 // s3 returns the S3 server, which it starts on first use.

@@ -89,7 +89,8 @@ func (f *followRun) start(ctx context.Context, program string, args ...string) (
 		return nil, err
 	}
 	cmd := exec.Command(bin, append([]string{"--bucket", f.bucket.url()}, args...)...)
-	cmd.Env = slices.Concat(cmd.Environ(), f.bucket.env, []string{"TMPDIR=" + f.t.dir})
+	// Nodes don't get the second variable: they don't need it, and one of 0.11.0 under -beside would refuse to start.
+	cmd.Env = slices.Concat(cmd.Environ(), f.bucket.env, []string{"TMPDIR=" + f.t.dir, "NETSY_ALLOW_UNENCRYPTED=true"})
 	p, err := launch(cmd, fmt.Sprintf("%s.%s-%d.log", f.t.logs, program, len(f.started)))
 	if err == nil {
 		f.started = append(f.started, p)
