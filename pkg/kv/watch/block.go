@@ -9,8 +9,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/netsy-io/netsy/pkg/kv/kvsize"
 )
 
 // decodedEvent is the memory of an event with its two KeyValues, without their keys and values.
@@ -39,8 +40,7 @@ type block struct {
 func newBlock(events []*mvccpb.Event) *block {
 	b := &block{events: events, offsets: make([]int, len(events)+1)}
 	for i, e := range events {
-		const tag = 1
-		b.offsets[i+1] = b.offsets[i] + tag + protowire.SizeBytes(proto.Size(e))
+		b.offsets[i+1] = b.offsets[i] + kvsize.Field(kvsize.Event(e))
 		if bytes.Compare(e.Kv.Key, b.key(b.low)) < 0 {
 			b.low = i
 		}
@@ -57,7 +57,7 @@ func cutBlocks(events []*mvccpb.Event, limit int) []*block {
 	var blocks []*block
 	from, size := 0, 0
 	for i, e := range events {
-		n := proto.Size(e) + eventOverhead
+		n := kvsize.Event(e) + eventOverhead
 		if i > from && size+n > limit {
 			blocks = append(blocks, newBlock(slices.Clone(events[from:i])))
 			from, size = i, 0

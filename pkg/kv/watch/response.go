@@ -6,7 +6,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/proto"
+
+	"github.com/netsy-io/netsy/pkg/kv/kvsize"
 )
 
 // A Response is a message for a stream's client. Nothing in it may be modified.
@@ -44,7 +45,7 @@ func (r Response) Count() int {
 
 // Size returns the length of the response's encoding.
 func (r Response) Size() int {
-	size := proto.Size(r.Own)
+	size := kvsize.Watch(r.Own)
 	for _, run := range r.Shared {
 		size += run.size()
 	}

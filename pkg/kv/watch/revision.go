@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/pkg/kv/kvsize"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -54,7 +54,7 @@ func (f *blockVariants) blocks(prevKV bool) []*block {
 func newRevision(rev record.Revision, evs []*mvccpb.Event, sizes sizes) revision {
 	r := revision{rev: rev, lacksPrevious: slices.ContainsFunc(evs, lacksPrevious)}
 	for _, ev := range evs {
-		r.size = r.size.plus(eventsSize{1, proto.Size(ev)})
+		r.size = r.size.plus(eventsSize{1, kvsize.Event(ev)})
 	}
 	if r.size.queued() >= sizes.shared {
 		blocks := cutBlocks(evs, sizes.block)
@@ -126,7 +126,7 @@ type event struct {
 }
 
 func newEvent(ev *mvccpb.Event) event {
-	e := event{full: ev, bare: ev, size: proto.Size(ev)}
+	e := event{full: ev, bare: ev, size: kvsize.Event(ev)}
 	if ev.PrevKv != nil {
 		e.bare = &mvccpb.Event{Type: ev.Type, Kv: ev.Kv}
 	}

@@ -22,7 +22,7 @@ import (
 type sample struct{ *rand.Rand }
 
 func (r sample) bytes() []byte {
-	sizes := []int{0, 0, 1, 127, 128, byReference - 1, byReference, byReference + 1, inPieces, scratchBytes - 1, scratchBytes + 1}
+	sizes := []int{0, 0, 1, 127, 128, byReference - 1, byReference, byReference + 1, inPieces - 1, inPieces, inPieces + 1}
 	n := r.IntN(40)
 	if r.IntN(2) == 0 {
 		n = sizes[r.IntN(len(sizes))]
@@ -172,19 +172,16 @@ func TestCodecEncodesAsGRPC(t *testing.T) {
 
 // inAnyPieces checks the piecewise encoding of m, even if m is too small to be sent that way.
 func inAnyPieces(t testing.TB, m proto.Message) {
+	e := referencing(0, largeValues{})
 	switch m := m.(type) {
 	case *pb.RangeResponse:
-		got, err := rangePieces(m, 1)
-		sameEncoding(t, got, err, encoded(t, m))
-	case *pb.RangeStreamResponse:
-		if m.RangeResponse != nil {
-			got, err := partPieces(m, 1)
-			sameEncoding(t, got, err, encoded(t, m))
-		}
+		e.rangeResponse(m)
 	case *pb.WatchResponse:
-		got, err := watchPieces(m, 1)
-		sameEncoding(t, got, err, encoded(t, m))
+		e.watchResponse(m)
+	default:
+		return
 	}
+	sameEncoding(t, e.finish(), nil, encoded(t, m))
 }
 
 func TestPiecesEncodeAsGRPC(t *testing.T) {
@@ -192,7 +189,6 @@ func TestPiecesEncodeAsGRPC(t *testing.T) {
 	for range testutil.Effort(1000) {
 		inAnyPieces(t, r.rangeResponse())
 		inAnyPieces(t, r.watchResponse())
-		inAnyPieces(t, r.part())
 	}
 }
 
@@ -218,8 +214,7 @@ func TestSharedEventsEncodeAsGRPC(t *testing.T) {
 			resp, err := stream.Next(b.Context())
 			must(b.T, err)
 			testutil.Equal(b, "the number of shared runs", len(resp.Shared), 1)
-			got, err := sharedPieces(resp)
-			sameEncoding(b.T, got, err, encoded(b.T, &pb.WatchResponse{Header: resp.Own.Header, Events: events}))
+			sameEncoding(b.T, encodeShared(resp), nil, encoded(b.T, &pb.WatchResponse{Header: resp.Own.Header, Events: events}))
 		}
 	})
 }
@@ -316,6 +311,10 @@ func BenchmarkCodecList500(b *testing.B) {
 
 // Only large values are encoded in pieces, however many small ones there are.
 func TestSmallValuesAreEncodedWhole(t *testing.T) {
+	referenced := func(data mem.BufferSlice) int { // each value follows a piece with its key
+		defer data.Free()
+		return len(data) / 2
+	}
 	for _, c := range []struct {
 		values, size, want int
 	}{
@@ -328,10 +327,10 @@ func TestSmallValuesAreEncodedWhole(t *testing.T) {
 			r.Kvs = append(r.Kvs, kv)
 			w.Events = append(w.Events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: kv.Key}, PrevKv: kv})
 		}
-		if got := largeRange(&r); got != c.want {
+		if got := referenced(encodeRange(&r)); got != c.want {
 			t.Errorf("page of %d values of %d bytes: %d by reference, want %d", c.values, c.size, got, c.want)
 		}
-		if got := largeWatch(&w); got != c.want {
+		if got := referenced(encodeWatch(&w)); got != c.want {
 			t.Errorf("%d events of %d bytes: %d by reference, want %d", c.values, c.size, got, c.want)
 		}
 	}

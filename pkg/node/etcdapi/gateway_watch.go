@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/kv/watch"
@@ -66,7 +67,16 @@ func (r eventsLine) bufferSize() int {
 	if size := r.maxSize(); size <= progressBytes {
 		return size
 	}
-	return scratchBytes
+	return longLineBuffer
+}
+
+const longLineBuffer = 16 << 10
+
+func withoutEvents(r *pb.WatchResponse) *pb.WatchResponse {
+	return &pb.WatchResponse{
+		Header: r.Header, WatchId: r.WatchId, Created: r.Created, Canceled: r.Canceled,
+		CompactRevision: r.CompactRevision, CancelReason: r.CancelReason, Fragment: r.Fragment,
+	}
 }
 
 // jsonWriter writes fields as protojson does. Flush returns the first error.

@@ -125,10 +125,11 @@ func (c *Client) forward[Req proto.Message, Resp proto.Message](ctx context.Cont
 
 // encode marshals req. It rejects oversized requests itself, because gRPC would end the shared stream.
 func encode(req proto.Message) ([]byte, error) {
-	if proto.Size(req) > MaxRequestBytes-framing {
+	b, err := proto.Marshal(req)
+	if len(b) > MaxRequestBytes-framing {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	return proto.Marshal(req)
+	return b, err
 }
 
 // errBadAnswer means that the Primary's answer doesn't match the request, which may or may not have been executed.
