@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
@@ -175,6 +176,10 @@ func stream(name string, who rule, client bool, serve func(*Server, grpc.ServerS
 	return func(s *Server, to *grpc.ServiceDesc) {
 		to.Streams = append(to.Streams, grpc.StreamDesc{StreamName: name, ServerStreams: true, ClientStreams: client, Handler: func(_ any, g grpc.ServerStream) error {
 			ctx, err := s.admit(g.Context(), who)
+			if err != nil && client {
+				// etcd's client reports io.EOF instead of the cause if the stream ends before it has sent its first request.
+				_ = g.RecvMsg(new(emptypb.Empty))
+			}
 			if err != nil {
 				return err
 			}
