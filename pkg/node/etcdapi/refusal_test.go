@@ -7,9 +7,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/pkg/kv/auth"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
 )
 
@@ -47,6 +49,34 @@ func TestRefusedStreamIsUnimplemented(t *testing.T) {
 		err := (&kvServer{Server: n.Server}).RangeStream(&pb.RangeRequest{Key: []byte("k")}, contextStream{ctx: b.trusted()})
 		if status.Code(err) != codes.Unimplemented {
 			t.Errorf("got %v, want the code Unimplemented", err)
+		}
+	})
+}
+
+// requestStream counts the requests that were read from it.
+type requestStream struct {
+	grpc.ServerStream
+	ctx  context.Context
+	read int
+}
+
+func (s *requestStream) Context() context.Context { return s.ctx }
+
+func (s *requestStream) RecvMsg(any) error {
+	s.read++
+	return nil
+}
+
+// etcd's client loses the cause of a refusal that overtakes its request.
+func TestRefusedStreamAwaitsItsRequest(t *testing.T) {
+	inBubble(t, watch.Options{}, func(b *bubble) {
+		var service grpc.ServiceDesc
+		nobody := func(auth.Access) error { return rpctypes.ErrGRPCPermissionDenied }
+		serve := func(pb.Lease_LeaseKeepAliveServer) error { return nil }
+		bothStream[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive", nobody, serve)(b.node().Server, &service)
+		g := &requestStream{ctx: b.withToken("unknown")}
+		if err := service.Streams[0].Handler(nil, g); err == nil || g.read != 1 {
+			t.Errorf("got %v after %d requests, want a refusal after one", err, g.read)
 		}
 	})
 }
