@@ -27,8 +27,8 @@ THE USUAL FLAGS (all flags and their variables follow):
                               for a compatible server, add ?endpoint=URL
    --data-dir DIR             the local copy (default: /var/lib/netsy)
    --listen-client-urls URLS  etcd's API (default: http://127.0.0.1:2379)
-   --cert-file, --key-file    the certificate and key for https:// URLs
-   --trusted-ca-file FILE     the CA of the clients' certificates
+   --trusted-ca-file FILE     the CA of the clients' certificates, for https://
+   --ca-key-file FILE         its key; or else --cert-file and --key-file
    --node-id NAME             the node's permanent name (default: the host name)
    --encryption-key FILE      encrypt the data in the bucket
    --check                    test the settings, bucket and network, and exit`

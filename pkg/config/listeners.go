@@ -18,7 +18,7 @@ import (
 type Listeners struct {
 	ClientURLs, HTTPURLs, MetricsURLs, AdvertiseURLs string
 
-	CertFile, KeyFile, AutoTLS                               string
+	CertFile, KeyFile, CAKeyFile, AutoTLS                    string
 	TrustedCAFile, ClientCertAuth, CRLFile, AllowedHostnames string
 	CipherSuites, MinVersion, MaxVersion                     string
 
@@ -41,8 +41,10 @@ var listenerSettings = []setting{
 		"The certificate file for listeners with https:// or unixs://, from any CA."),
 	listenerSetting("key-file", "", "no file", func(l *Listeners) *string { return &l.KeyFile },
 		"The unencrypted key file for that certificate."),
+	listenerSetting("ca-key-file", "", "no file", func(l *Listeners) *string { return &l.CAKeyFile },
+		"The key of a CA in NETSY_TRUSTED_CA_FILE. Without NETSY_CERT_FILE, the node signs its own certificates with it, for any name that clients dial."),
 	listenerSwitch("auto-tls", "false", func(l *Listeners) *string { return &l.AutoTLS },
-		"Without NETSY_CERT_FILE, make a self-signed certificate at each start. Clients can't verify it."),
+		"Without NETSY_CERT_FILE or NETSY_CA_KEY_FILE, make a self-signed certificate at each start. Clients can't verify it."),
 	listenerSetting("trusted-ca-file", "", "no file", func(l *Listeners) *string { return &l.TrustedCAFile },
 		"A file of CA certificates. If it is set, listeners with TLS admit only clients with a certificate from one of them."),
 	listenerSwitch("client-cert-auth", "false", func(l *Listeners) *string { return &l.ClientCertAuth },
@@ -175,6 +177,19 @@ func parseEndpoints(flag, value string) ([]Endpoint, error) {
 	return list, nil
 }
 
+// CheckTLSURLs returns an error unless value is a list of URLs that all have TLS. The error is phrased to follow the
+// name of a flag.
+func CheckTLSURLs(value string) error {
+	for _, text := range List(value) {
+		if e, err := parseEndpoint(text); err != nil {
+			return err
+		} else if e.Plain {
+			return fmt.Errorf("must have URLs that begin with https:// or unixs:// (got %q)", text)
+		}
+	}
+	return nil
+}
+
 // maxSocketPath is the longest name that a Unix socket can have on Linux.
 const maxSocketPath = 107
 
@@ -204,7 +219,7 @@ func parseEndpoint(text string) (Endpoint, error) {
 // TLS returns the options of the listeners that have TLS. ok is false if there is no such listener.
 func (l *Listeners) TLS() (o identity.ListenerTLSOptions, ok bool) {
 	o = identity.ListenerTLSOptions{
-		CertFile: l.CertFile, KeyFile: l.KeyFile, SelfSigned: append(l.tlsHosts(), "localhost"),
+		CertFile: l.CertFile, KeyFile: l.KeyFile, CAKeyFile: l.CAKeyFile, Hosts: l.tlsHosts(),
 		CAFile: l.TrustedCAFile, CRLFile: l.CRLFile, AllowedHosts: List(l.AllowedHostnames), CommonNames: l.ClientCertAuth == "true",
 		Ciphers: l.Ciphers(), MaxVersion: tlsVersions[strings.ToUpper(l.MaxVersion)],
 	}
@@ -368,7 +383,7 @@ func (r *resolver) checkListenerTLS() {
 	o, secure := l.TLS()
 	isSet := func(flag string) bool { v := *settingOf(flag).at(r.process); return v != "" && v != "false" }
 	before := len(r.problems)
-	for _, flag := range []string{"cert-file", "key-file", "auto-tls", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
+	for _, flag := range []string{"cert-file", "key-file", "ca-key-file", "auto-tls", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
 		protectsOtherPorts := flag == "client-crl-file" && !r.process.TrustsBucket()
 		if isSet(flag) && !secure && !protectsOtherPorts {
 			r.add(flag, "would protect nothing, because no listener has TLS: name one with https:// in --%s, or leave this out", ListenClientFlag)
@@ -382,9 +397,14 @@ func (r *resolver) checkListenerTLS() {
 			r.add(flag, "needs --trusted-ca-file, the CAs whose client certificates are trusted")
 		}
 	}
+	if l.CAKeyFile != "" && l.TrustedCAFile == "" {
+		r.add("ca-key-file", "needs --trusted-ca-file, with that CA's certificate")
+	}
+	makesItsOwn := l.CAKeyFile != "" || l.AutoTLS == "true"
 	switch {
-	case l.CertFile == "" && (l.KeyFile != "" || l.AutoTLS != "true"):
-		r.add("cert-file", "is required for a listener with https:// or unixs://: set it to the server's certificate, and --key-file to its key")
+	case l.CertFile == "" && (l.KeyFile != "" || !makesItsOwn):
+		r.add("cert-file", "is required for a listener with https:// or unixs://: set it to the server's certificate, and --key-file to its key; "+
+			"or set neither, and let the node issue its own with --ca-key-file")
 	case l.CertFile != "" && l.KeyFile == "":
 		r.add("key-file", "is required with --cert-file: set it to that certificate's key")
 	}

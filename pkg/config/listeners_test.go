@@ -80,6 +80,9 @@ func TestListenersAreRefused(t *testing.T) {
 		"(--client-crl-file): needs --trusted":        secure.with("client-crl-file", "crl"),
 		"allowed-hostname): needs --trusted":          secure.with("client-cert-allowed-hostname", "a"),
 		"(--cert-file): is required":                  secure.with("cert-file", "", "key-file", ""),
+		"(--ca-key-file): would protect nothing":      plain.with("ca-key-file", ca.KeyFile),
+		"(--ca-key-file): needs --trusted":            secure.with("cert-file", "", "key-file", "", "ca-key-file", ca.KeyFile),
+		"(--ca-key-file): /nowhere: no such file":     secure.with("cert-file", "", "key-file", "", "ca-key-file", "/nowhere", "trusted-ca-file", ca.CertFile),
 		"(--key-file): is required":                   secure.with("key-file", ""),
 		"(--trusted-ca-file): /nowhere: no such file": secure.with("trusted-ca-file", "/nowhere"),
 		"must be TLS1.2 or TLS1.3":                    secure.with("tls-min-version", "TLS1.1"),
@@ -115,7 +118,7 @@ func TestListenerFlags(t *testing.T) {
 	}
 	got, secure := p.Listeners.TLS()
 	want := identity.ListenerTLSOptions{
-		CertFile: server.CertFile, KeyFile: server.KeyFile, SelfSigned: got.SelfSigned, CAFile: ca.CertFile,
+		CertFile: server.CertFile, KeyFile: server.KeyFile, Hosts: got.Hosts, CAFile: ca.CertFile,
 		AllowedHosts: []string{"a", "b"}, CommonNames: true, MaxVersion: tls.VersionTLS12,
 		Ciphers: identity.Ciphers{MinVersion: tls.VersionTLS12, Suites: []uint16{tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256}},
 	}

@@ -10,7 +10,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"math/big"
+	"math"
 	"net"
 	"net/url"
 	"slices"
@@ -77,15 +77,26 @@ func ReadCA(certFile, keyFile string) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("identity: CA's key %s: %w %s", keyFile, err, certFile)
 	}
-	subject := pair.Leaf.Subject
-	if !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("identity: %s: %s is not a CA certificate", certFile, subject)
+	if err := checkCA(pair.Leaf, time.Now()); err != nil {
+		return nil, fmt.Errorf("identity: %s: %w", certFile, err)
 	}
 	ca := &CA{KeyPair: KeyPair{Certificate: pair.Leaf, CertPEM: certPEM, KeyPEM: keyPEM}, key: key}
-	if ou := subject.OrganizationalUnit; len(ou) == 1 && ValidateName(ou[0]) == nil {
+	if ou := pair.Leaf.Subject.OrganizationalUnit; len(ou) == 1 && ValidateName(ou[0]) == nil {
 		ca.ClusterID = ou[0]
 	}
 	return ca, nil
+}
+
+// checkCA returns an error unless c is a CA that can still issue certificates.
+func checkCA(c *x509.Certificate, now time.Time) error {
+	switch {
+	case !c.IsCA:
+		return fmt.Errorf("%s is not a CA certificate", c.Subject)
+	case now.After(c.NotAfter):
+		return fmt.Errorf("the CA %w at %s UTC: make a new CA, and new certificates from it",
+			ErrExpired, c.NotAfter.UTC().Format(time.DateTime))
+	}
+	return nil
 }
 
 // IssueRequest describes a certificate to issue. DNS and IPs are the addresses at which ordinary etcd clients reach a
@@ -95,8 +106,11 @@ type IssueRequest struct {
 	Name     string
 	DNS      []string
 	IPs      []net.IP
-	Validity time.Duration
+	Validity time.Duration // or AsLongAsCA
 }
+
+// AsLongAsCA is the Validity of a certificate that expires together with its CA.
+const AsLongAsCA time.Duration = math.MaxInt64
 
 // Issue creates a certificate with a new key. It is valid for client authentication, and also for server authentication
 // if the role serves. Issue fails if the certificate would outlive the CA.
@@ -123,6 +137,9 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 		tmpl.URIs = []*url.URL{id.URL()}
 	}
 	tmpl.DNSNames, tmpl.IPAddresses = r.DNS, r.IPs
+	if r.Validity == AsLongAsCA {
+		tmpl.NotAfter = ca.Certificate.NotAfter
+	}
 	if tmpl.NotAfter.After(ca.Certificate.NotAfter) {
 		return nil, fmt.Errorf("identity: a certificate for %s would outlive its CA, which expires %s; request a shorter validity or make a new CA",
 			id, ca.Certificate.NotAfter.Format(time.RFC3339))
@@ -131,18 +148,21 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := ca.checkIssued(pair.Certificate); err != nil {
+	if err := checkIssued(ca.Certificate, pair.Certificate); err != nil {
 		return nil, fmt.Errorf("identity: the CA %q may not issue this certificate: %w", ca.Certificate.Subject, err)
 	}
-	pair.CertPEM = append(pair.CertPEM, ca.intermediates()...)
+	certs, _ := parseCertificates(ca.CertPEM) // ReadCA has already parsed these certificates successfully
+	for _, c := range belowRoot(certs, ca.Certificate) {
+		pair.CertPEM = append(pair.CertPEM, certificatePEM(c)...)
+	}
 	return pair, nil
 }
 
 // checkIssued verifies a new certificate as peers will, because an external CA may be restricted to certain names or
 // uses.
-func (ca *CA) checkIssued(leaf *x509.Certificate) error {
+func checkIssued(ca, leaf *x509.Certificate) error {
 	pool := x509.NewCertPool()
-	pool.AddCert(ca.Certificate)
+	pool.AddCert(ca)
 	for _, use := range leaf.ExtKeyUsage {
 		if _, err := verifiedPaths([]*x509.Certificate{leaf}, pool, use, leaf.NotAfter); err != nil {
 			return err
@@ -151,18 +171,32 @@ func (ca *CA) checkIssued(leaf *x509.Certificate) error {
 	return nil
 }
 
-// intermediates returns the PEM chain from the CA up to, but excluding, its root. Peers that trust only the root need
+// belowRoot returns the chain in certs from ca up to, but excluding, its root. Peers that trust only the root need
 // this chain with each issued certificate. It is empty for a root CA.
-func (ca *CA) intermediates() []byte {
-	certs, _ := parseCertificates(ca.CertPEM) // ReadCA has already parsed these certificates successfully
-	var chain []byte
-	for _, c := range inOrder(certs, slices.IndexFunc(certs, ca.Certificate.Equal)) {
+func belowRoot(certs []*x509.Certificate, ca *x509.Certificate) (chain []*x509.Certificate) {
+	for _, c := range inOrder(certs, slices.IndexFunc(certs, ca.Equal)) {
 		if bytes.Equal(c.RawSubject, c.RawIssuer) {
 			break
 		}
-		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+		chain = append(chain, c)
 	}
 	return chain
+}
+
+// Alone returns the CA's certificate and key without whatever else their files held. A listener that trusted an
+// intermediate's whole chain would admit every client of the root.
+func (ca *CA) Alone() (*KeyPair, error) { return encode(ca.Certificate.Raw, ca.key) }
+
+func certificatePEM(c *x509.Certificate) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})
+}
+
+func newKey() (crypto.Signer, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("identity: making a key: %w", err)
+	}
+	return key, nil
 }
 
 // template returns the fields common to all of Netsy's certificates.
@@ -180,15 +214,12 @@ func template(name string, validity time.Duration, now time.Time) (*x509.Certifi
 
 // sign generates a key and creates a certificate for it from tmpl. If parent is nil, the certificate is self-signed.
 func sign(tmpl, parent *x509.Certificate, parentKey crypto.Signer) (*KeyPair, crypto.Signer, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := newKey()
 	if err != nil {
-		return nil, nil, fmt.Errorf("identity: making a key: %w", err)
+		return nil, nil, err
 	}
 	if parent == nil {
 		parent, parentKey = tmpl, key
-	}
-	if tmpl.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
-		return nil, nil, fmt.Errorf("identity: making a serial number: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, parent, key.Public(), parentKey)
 	if err != nil {
@@ -209,7 +240,7 @@ func encode(der []byte, key crypto.Signer) (*KeyPair, error) {
 	}
 	return &KeyPair{
 		Certificate: cert,
-		CertPEM:     pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+		CertPEM:     certificatePEM(cert),
 		KeyPEM:      pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}),
 	}, nil
 }

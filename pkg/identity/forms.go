@@ -97,12 +97,14 @@ func parseKey(b []byte) (crypto.Signer, error) {
 	return nil, errNotKey
 }
 
+var errOtherKey = errors.New("it doesn't match the certificate")
+
 // pairOf combines a key with its certificate chain, which may be in any order.
 func pairOf(certs []*x509.Certificate, key crypto.Signer) (tls.Certificate, error) {
 	public, _ := key.Public().(interface{ Equal(crypto.PublicKey) bool }) // all public keys in the standard library implement it
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return public != nil && public.Equal(c.PublicKey) })
 	if i < 0 {
-		return tls.Certificate{}, errors.New("it doesn't match the certificate")
+		return tls.Certificate{}, errOtherKey
 	}
 	pair := tls.Certificate{PrivateKey: key, Leaf: certs[i]}
 	for _, c := range inOrder(certs, i) {

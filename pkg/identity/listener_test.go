@@ -212,7 +212,7 @@ func TestCiphersOnTheClientPort(t *testing.T) {
 }
 
 func TestPlainAndSelfSignedOnOnePort(t *testing.T) {
-	s := listenWith(t, Listener{Plain: true}, &ListenerTLSOptions{SelfSigned: []string{"localhost", "127.0.0.1"}})
+	s := listenWith(t, Listener{Plain: true}, &ListenerTLSOptions{Hosts: []string{"localhost", "127.0.0.1"}})
 	s.expect(t, nil, "guest:")
 	s.expect(t, &tls.Config{InsecureSkipVerify: true}, "guest:")
 }

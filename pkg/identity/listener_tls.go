@@ -5,8 +5,8 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -21,10 +21,11 @@ import (
 // ListenerTLSOptions mirrors etcd's settings for client TLS. The certificates need no Netsy identity, and may come from
 // any CA.
 type ListenerTLSOptions struct {
-	// CertFile and KeyFile hold the server's certificate and key. If they are empty, the server generates a self-signed
-	// certificate for the host names and IP addresses in SelfSigned.
+	// CertFile and KeyFile hold the server's certificate and key. If they are empty, the server makes its own
+	// certificates, which name Hosts. It signs them with CAKeyFile, the key of a CA in CAFile, or else with their own key.
 	CertFile, KeyFile string
-	SelfSigned        []string
+	CAKeyFile         string
+	Hosts             []string
 
 	// CAFile, if given, makes every client present a certificate that one of its CAs has issued.
 	CAFile string
@@ -58,11 +59,18 @@ func (c Ciphers) restrict(config *tls.Config) {
 // so that an error in one doesn't block updates to the others.
 type ListenerTLS struct {
 	o       ListenerTLSOptions
-	pair    reloadable[tls.Certificate]
+	own     reloadable[certificateSource]
 	cas     reloadable[*x509.CertPool]
 	revoked reloadable[revocations]
 
 	pairEnds, casEnd atomic.Int64 // expiry of the certificate and of the CAs, in Unix seconds
+}
+
+// A certificateSource returns the server's certificate for one handshake.
+type certificateSource func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+
+func always(pair tls.Certificate) certificateSource {
+	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &pair, nil }
 }
 
 // OpenListenerTLS loads the files. It reports a problem with any of them as a *FileError.
@@ -74,16 +82,9 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 		o.Metrics = NewMetrics(nil)
 	}
 	t := &ListenerTLS{o: o}
-	var err error
-	if o.CertFile == "" {
-		var pair tls.Certificate
-		pair, err = selfSignedFor(o.SelfSigned)
-		t.pair.set(pair)
-	} else {
-		err = openListenerFiles(&t.pair, o.Logger, o.Metrics, t.parsePair, file{"NETSY_CERT_FILE", o.CertFile}, file{"NETSY_KEY_FILE", o.KeyFile})
-	}
+	err := t.openOwn()
 	if err == nil && o.CAFile != "" {
-		err = openListenerFiles(&t.cas, o.Logger, o.Metrics, t.parseClientCAs, file{"NETSY_TRUSTED_CA_FILE", o.CAFile})
+		err = openListenerFiles(&t.cas, o.Logger, o.Metrics, t.parseClientCAs, o.caFile())
 	}
 	if err == nil && o.CRLFile != "" {
 		err = openListenerFiles(&t.revoked, o.Logger, o.Metrics, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", o.CRLFile})
@@ -94,8 +95,30 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 	return t, nil
 }
 
-// CheckHost returns an error if clients that connect to host will refuse the certificate.
-func (t *ListenerTLS) CheckHost(host string) error { return t.pair.current().Leaf.VerifyHostname(host) }
+func (o ListenerTLSOptions) caFile() file { return file{"NETSY_TRUSTED_CA_FILE", o.CAFile} }
+
+// openOwn opens the source of the server's certificates.
+func (t *ListenerTLS) openOwn() error {
+	o := t.o
+	switch {
+	case o.CertFile != "":
+		return openListenerFiles(&t.own, o.Logger, o.Metrics, t.parsePair, file{"NETSY_CERT_FILE", o.CertFile}, file{"NETSY_KEY_FILE", o.KeyFile})
+	case o.CAKeyFile != "":
+		return openListenerFiles(&t.own, o.Logger, o.Metrics, t.parseIssuer, file{"NETSY_CA_KEY_FILE", o.CAKeyFile}, o.caFile())
+	}
+	pair, err := selfSignedFor(o.Hosts)
+	t.own.set(always(pair))
+	return err
+}
+
+// CheckHost returns an error if clients that connect to host will refuse the certificate of CertFile.
+func (t *ListenerTLS) CheckHost(host string) error {
+	if t.o.CertFile == "" {
+		return nil
+	}
+	pair, _ := t.own.current()(nil) // a file's certificate depends on no handshake
+	return pair.Leaf.VerifyHostname(host)
+}
 
 // NotAfter returns the expiry of the current certificate and the latest expiry among the client CAs, in Unix seconds.
 // Each is 0 if its file isn't configured. NotAfter does no disk I/O.
@@ -103,7 +126,7 @@ func (t *ListenerTLS) NotAfter() (certificate, ca int64) { return t.pairEnds.Loa
 
 // RefusedReload returns why the files were unusable when they were last read, or nil. It does no disk I/O.
 func (t *ListenerTLS) RefusedReload() error {
-	return cmp.Or(t.pair.refusal(), t.cas.refusal(), t.revoked.refusal())
+	return cmp.Or(t.own.refusal(), t.cas.refusal(), t.revoked.refusal())
 }
 
 // Watch checks the files periodically until ctx is done, so that problems are reported before a client connects.
@@ -115,7 +138,7 @@ func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
 // skip verification against the current CAs.
 func (t *ListenerTLS) config() *tls.Config {
 	c := &tls.Config{
-		Certificates: []tls.Certificate{t.pair.current()}, MaxVersion: t.o.MaxVersion,
+		GetCertificate: t.own.current(), MaxVersion: t.o.MaxVersion,
 		NextProtos: sharedProtocols, SessionTicketsDisabled: true,
 	}
 	t.o.Ciphers.restrict(c)
@@ -146,27 +169,53 @@ func checkClient(chains [][]*x509.Certificate, revoked revocations, allowedHosts
 	return nil
 }
 
-func (t *ListenerTLS) parsePair(files []file, content [][]byte) (tls.Certificate, error) {
+func (t *ListenerTLS) parsePair(files []file, content [][]byte) (certificateSource, error) {
 	certFile, keyFile := files[0], files[1]
 	certs, err := parseCertificates(content[0])
 	if err != nil {
-		return tls.Certificate{}, certFile.fault(err)
+		return nil, certFile.fault(err)
 	}
 	key, err := parseKey(content[1])
 	if err != nil {
-		return tls.Certificate{}, keyFile.fault(err)
+		return nil, keyFile.fault(err)
 	}
 	pair, err := pairOf(certs, key)
 	if err != nil {
-		return tls.Certificate{}, keyFile.fault(fmt.Errorf("%w %s", err, certFile.name))
+		return nil, keyFile.fault(fmt.Errorf("%w %s", err, certFile.name))
 	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
-		return tls.Certificate{}, certFile.fault(fmt.Errorf("the %w at %s UTC: issue a new one and replace the files",
+		return nil, certFile.fault(fmt.Errorf("the %w at %s UTC: issue a new one and replace the files",
 			ErrExpired, end.UTC().Format(time.DateTime)))
 	}
-	t.o.Metrics.listenerNotAfter.WithLabelValues(certFile.name).Set(float64(pair.Leaf.NotAfter.Unix()))
-	t.pairEnds.Store(pair.Leaf.NotAfter.Unix())
-	return pair, nil
+	t.noteExpiry(certFile, pair.Leaf)
+	return always(pair), nil
+}
+
+func (t *ListenerTLS) parseIssuer(files []file, content [][]byte) (certificateSource, error) {
+	keyFile, caFile := files[0], files[1]
+	key, err := parseKey(content[0])
+	if err != nil {
+		return nil, keyFile.fault(err)
+	}
+	certs, err := parseCertificates(content[1])
+	if err != nil {
+		return nil, caFile.fault(err)
+	}
+	i, err := newIssuer(certs, key, t.o.Hosts)
+	switch {
+	case errors.Is(err, errOtherKey):
+		return nil, keyFile.fault(fmt.Errorf("it is the key of no certificate in %s: copy both files from the same CA", caFile.name))
+	case err != nil:
+		return nil, caFile.fault(err)
+	}
+	t.noteExpiry(caFile, i.ca)
+	return i.forClient, nil
+}
+
+// noteExpiry publishes when the server's certificate expires, which is when c does.
+func (t *ListenerTLS) noteExpiry(f file, c *x509.Certificate) {
+	t.o.Metrics.listenerNotAfter.WithLabelValues(f.name).Set(float64(c.NotAfter.Unix()))
+	t.pairEnds.Store(c.NotAfter.Unix())
 }
 
 // parseClientCAs accepts any certificate, as etcd does. A certificate that isn't a CA is trusted directly.
@@ -193,14 +242,7 @@ func selfSignedFor(hosts []string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	tmpl.KeyUsage, tmpl.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	for _, host := range hosts {
-		if ip := net.ParseIP(host); ip != nil {
-			tmpl.IPAddresses = append(tmpl.IPAddresses, ip)
-		} else {
-			tmpl.DNSNames = append(tmpl.DNSNames, host)
-		}
-	}
+	serveHosts(tmpl, append(slices.Clone(hosts), "localhost"))
 	pair, key, err := sign(tmpl, nil, nil)
 	if err != nil {
 		return tls.Certificate{}, err

@@ -26,10 +26,19 @@ const (
 // listenerCertificateFindings reports the certificates of client listeners that have expired, or soon will.
 func listenerCertificateFindings(s *Observation) []Finding {
 	return slices.Concat(
-		listenerExpiry(s, "The client listeners' certificate", "Issue a new one, and replace the files of `--cert-file` and `--key-file`.",
-			func(c clusterview.Clients) time.Time { return c.CertificateExpires }),
-		listenerExpiry(s, "The clients' CA", "Add a new CA to `--trusted-ca-file`, and give the clients certificates from it.",
+		listenerExpiry(s, "The client listeners' certificate", "Issue a new one, and replace the files of `--cert-file` and `--key-file`; or replace `--ca-key-file` with a new CA's key.",
+			expiryBeforeCA),
+		listenerExpiry(s, "The clients' CA", "Add a new CA to `--trusted-ca-file`, and give the clients and the listeners certificates from it.",
 			func(c clusterview.Clients) time.Time { return c.CAExpires }))
+}
+
+// expiryBeforeCA returns when the listeners' certificate expires, or zero if that is when the clients' CA does. A node
+// that issues its own certificates has none to renew, and the CA's finding says what to do.
+func expiryBeforeCA(c clusterview.Clients) time.Time {
+	if c.CertificateExpires.Equal(c.CAExpires) {
+		return time.Time{}
+	}
+	return c.CertificateExpires
 }
 
 func listenerExpiry(s *Observation, subject, next string, expiry func(clusterview.Clients) time.Time) (out []Finding) {
