@@ -44,6 +44,7 @@ const (
 // onEveryKind has each command that takes a bucket: its arguments, and a pattern for its error on a
 // followed bucket and on the others.
 var onEveryKind = map[string]struct{ args, followed, others string }{
+	"setup":                   {"--out folder", works, works},
 	"status":                  {"", "^$|is pending", refuses},
 	"top":                     {"", refuses, refuses},
 	"cost":                    {"", refuses, refuses},

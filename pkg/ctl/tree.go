@@ -30,7 +30,7 @@ func commandTree() []*command.Spec {
 		under("Manage",
 			clustercmd.Group(), bucketcmd.Group()),
 		under("Set up",
-			setupcmd.Init(), setupcmd.Dev(), configcmd.Group(), setupcmd.Context(), certcmd.Group(),
+			setupcmd.Setup(), setupcmd.Init(), setupcmd.Dev(), configcmd.Group(), setupcmd.Context(), certcmd.Group(),
 			encryptioncmd.Group(), setupcmd.DataDir(), setupcmd.Completion(), setupcmd.Version()),
 	)
 }

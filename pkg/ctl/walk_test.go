@@ -45,7 +45,7 @@ var needs = map[string]string{
 	"bucket datafile inspect": "bucket:f", "bucket datafile cat": "bucket:f", "bucket datafile verify": "bucket:f",
 	"bucket datafile diff": "bucket:f bucket:g", "bucket snapshot verify": "--all",
 	"config set": "quota_mb=1", "config unset": "quota_mb", "config validate": "etcd.db",
-	"cert ca": "--cluster-id c", "encryption add": "key", "encryption retire": "plain",
+	"setup": "--bucket ./b --out folder", "cert ca": "--cluster-id c", "encryption add": "key", "encryption retire": "plain",
 }
 
 // runCommand runs a command with what it needs, and then with args.

@@ -1,7 +1,6 @@
-netsyctl encryption generate master.key
-export NETSY_ENCRYPTION_KEY=$PWD/master.key
-netsyctl cert node --dns '*.example.com' --ip 127.0.0.1 server
-netsyctl cert client --force kube-apiserver > issued
+netsyctl setup --bucket ./objects --out prod
+export NETSY_ENCRYPTION_KEY=$PWD/prod/master.key
+netsyctl cert client --dir prod/certs kube-apiserver > issued
 printed_flags() { sed -n "s/^$1  *//p" issued; }
 step() { echo "$SECONDS s: $*"; }
 
@@ -15,7 +14,7 @@ dns=$!
 add() {
   machine "vm-$1" "10.0.0.$1"
   on "vm-$1" "netsy-node --bucket ./objects --data-dir data-$1 --listen-client-urls https://127.0.0.1:2379,https://10.0.0.$1:2379 \
-    --cert-file certs/server.crt --key-file certs/server.key --trusted-ca-file certs/ca.crt --client-cert-auth > logs/vm-$1.log 2>&1 &
+    --trusted-ca-file prod/machine/tls/clients-ca.crt --ca-key-file prod/machine/tls/clients-ca.key --client-cert-auth > logs/vm-$1.log 2>&1 &
     echo \$! > vm-$1.pid"
   await curl -f "10.0.0.$1:8080/readyz"
   echo "10.0.0.$1 nodes.example.com vm-$1.example.com" >> records
@@ -55,7 +54,7 @@ all_write vm-3 balancer dns
 
 step 'nobody gets in without a certificate, or reads the bucket without the key'
 on vm-3 "etcdctl --endpoints=https://127.0.0.1:2379 $(printed_flags etcdctl) get color"
-if on vm-3 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert certs/ca.crt get color'; then false; fi
+if on vm-3 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert prod/certs/ca.crt get color'; then false; fi
 { env -u NETSY_ENCRYPTION_KEY netsyctl du --bucket ./objects 2>&1 || :; } | grep 'master key'
 
 step 'vm-1 loses power'

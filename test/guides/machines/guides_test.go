@@ -62,5 +62,5 @@ func installed(t *testing.T, page string) guide.Options {
 func install(t *testing.T) string {
 	t.Helper()
 	commands := guide.Commands(t, guide.Options{Page: pages + "production.md", Hidden: "hidden/production.md"})
-	return strings.NewReplacer("scp netsy.deb", "scp", "apt-get install -y ./netsy.deb", "link-package").Replace(commands)
+	return strings.NewReplacer("scp netsy.deb $host: && ", "", "apt-get install -y ./netsy.deb", "link-package").Replace(commands)
 }

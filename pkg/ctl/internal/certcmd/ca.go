@@ -1,8 +1,6 @@
 package certcmd
 
 import (
-	"time"
-
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
@@ -13,14 +11,14 @@ func caCommand() *command.Spec {
 	return &command.Spec{
 		Name:  "ca",
 		Usage: "create a certificate authority for one cluster",
-		Description: `Writes ca.crt and ca.key. Distribute ca.crt to every process and client. Keep ca.key only on the machine
-where you issue certificates.
+		Description: `Writes ca.crt and ca.key. Distribute ca.crt to every process and client. Keep ca.key only where
+certificates are issued.
 
   netsyctl cert ca --cluster-id prod`,
 		Shared: command.Output,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "cluster-id", Required: true, Usage: "the cluster_id of the cluster file"},
-			validityFlag(10 * 365 * 24 * time.Hour),
+			validityFlag(CAValidity),
 			dirFlag(),
 			forceFlag(),
 		},
@@ -33,5 +31,5 @@ func runCA(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return writePair(c, &ca.KeyPair, c.String("dir"), caBase, Written{})
+	return writePair(c, &ca.KeyPair, c.String("dir"), CABase, Written{})
 }

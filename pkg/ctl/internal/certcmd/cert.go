@@ -46,12 +46,16 @@ They can also sign with an existing CA, such as kubeadm's or cfssl's.
 }
 
 const (
-	defaultCertDir = "certs"
-	caBase         = "ca" // ca.crt and ca.key
+	// DefaultDir is the directory of the CA and of what it issues.
+	DefaultDir = "certs"
+	// CABase is the base name of the CA's files, ca.crt and ca.key.
+	CABase = "ca"
+	// CAValidity is how long a new CA lasts by default.
+	CAValidity = 10 * 365 * 24 * time.Hour
 )
 
 func dirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "dir", Value: defaultCertDir, Usage: "output directory"}
+	return &cli.StringFlag{Name: "dir", Value: DefaultDir, Usage: "output directory"}
 }
 
 func forceFlag() cli.Flag {
@@ -96,7 +100,7 @@ func hintForce(err error, base string) error {
 	switch {
 	case !errors.Is(err, identity.ErrExists):
 		return err
-	case base == caBase:
+	case base == CABase:
 		return fmt.Errorf("%w (--force replaces it, and makes every certificate of the old CA useless)", err)
 	}
 	return fmt.Errorf("%w (--force replaces it)", err)

@@ -96,7 +96,7 @@ func issue(c *command.Call, role identity.Role) (command.Result, error) {
 	if role == identity.RoleClient || role == identity.RoleUser {
 		out.CA, _ = chosenCAFiles(c)
 	}
-	return writePair(c, pair, c.String("dir"), fileBase(role, req.Name), out)
+	return writePair(c, pair, c.String("dir"), FileBase(role, req.Name), out)
 }
 
 // readCA loads the CA selected by the flags, and determines the cluster id if the role needs one.
@@ -127,10 +127,10 @@ func caFiles(dir string) (cert, key string) {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return err == nil
 	}
-	if !exists(caBase+".crt") && exists(caBase+".pem") {
-		return filepath.Join(dir, caBase+".pem"), filepath.Join(dir, caBase+"-key.pem")
+	if !exists(CABase+".crt") && exists(CABase+".pem") {
+		return filepath.Join(dir, CABase+".pem"), filepath.Join(dir, CABase+"-key.pem")
 	}
-	return filepath.Join(dir, caBase+".crt"), filepath.Join(dir, caBase+".key")
+	return filepath.Join(dir, CABase+".crt"), filepath.Join(dir, CABase+".key")
 }
 
 func issueRequest(c *command.Call, role identity.Role) (r identity.IssueRequest, err error) {
@@ -141,14 +141,14 @@ func issueRequest(c *command.Call, role identity.Role) (r identity.IssueRequest,
 	if role == identity.RolePeer && len(r.DNS)+len(r.IPs) == 0 {
 		return r, errors.New("a node needs a --dns or --ip by which etcd clients reach it: they would reject a certificate without one")
 	}
-	if fileBase(role, r.Name) == caBase {
+	if FileBase(role, r.Name) == CABase {
 		return r, fmt.Errorf("a node named %q would have the CA's file names: choose another name", r.Name)
 	}
 	return r, nil
 }
 
-// fileBase returns the base name of a certificate's files. All roles but nodes get a prefix, to avoid collisions.
-func fileBase(role identity.Role, name string) string {
+// FileBase returns the base name of a certificate's files. All roles but nodes get a prefix, to avoid collisions.
+func FileBase(role identity.Role, name string) string {
 	if role == identity.RolePeer {
 		return name
 	}
