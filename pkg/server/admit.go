@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
@@ -22,39 +21,41 @@ import (
 	"github.com/netsy-io/netsy/pkg/server/admission"
 )
 
-// movePoll is how often a process checks whether a move or a cutover into its bucket has finished. Writes are paused
-// until then.
+// movePoll is how often a process checks whether a move, a restore or a cutover into its bucket has finished. Writes
+// are paused until then.
 const movePoll = 500 * time.Millisecond
 
 // admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must not
 // write to the bucket before it is admitted. It must call proc.leave when it stops, even if admit failed.
 func (proc *process) admit(ctx context.Context, role presence.Role) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
-	announceMove := sync.OnceFunc(func() {
-		proc.status.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting for the move
-		proc.status.set("waiting for netsyctl cluster move")
-		proc.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
-	})
 	announced := ""
+	awaitCommand := func(event, reason string) error {
+		proc.status.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting
+		proc.status.set(reason)
+		if announced != reason {
+			announced = reason
+			proc.log.Info(reason, "event", event)
+		}
+		return wait.For(ctx, movePoll)
+	}
 	for {
 		err := proc.awaitStorage(ctx, func() error { return proc.decide(ctx, role) })
 		proc.status.waitingFor.Store(nil)
 		switch {
 		case err == nil:
+			if err := proc.setReplacedDataAside(); err != nil {
+				return err
+			}
 			return proc.openKeys(ctx, role)
 		case errors.As(err, new(*admission.RefusedError)):
 			return &Misconfigured{err}
 		case errors.Is(err, admission.ErrMovePending):
-			announceMove()
-			err = wait.For(ctx, movePoll)
+			err = awaitCommand(logevent.MoveAwaited, "waiting for netsyctl cluster move")
+		case errors.Is(err, admission.ErrRestorePending):
+			err = awaitCommand(logevent.RestoreAwaited, err.Error())
 		case errors.Is(err, admission.ErrCutoverPending) && !proc.mayStandBy(role):
-			proc.status.neverJoined.Store(false)
-			proc.status.set(err.Error())
-			if announced != err.Error() {
-				announced = err.Error()
-				proc.log.Info(announced, "event", logevent.CutoverAwaited)
-			}
-			err = wait.For(ctx, movePoll)
+			err = awaitCommand(logevent.CutoverAwaited, err.Error())
 		case errors.Is(err, admission.ErrNoCluster):
 			proc.status.showWaiting(logevent.ClusterAwaited, "waiting for a cluster", err)
 			err = backoff.Wait(ctx)

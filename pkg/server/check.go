@@ -187,6 +187,8 @@ func (c *checks) admitted(ctx context.Context, role presence.Role) bool {
 	switch {
 	case errors.Is(err, admission.ErrMovePending):
 		c.note(what+", after netsyctl cluster move", nil)
+	case errors.Is(err, admission.ErrRestorePending):
+		c.note(what+", after netsyctl restore", nil)
 	case errors.Is(err, admission.ErrCutoverPending):
 		err := c.rehearseAdmission(ctx, role, bucket.Inspect(ctx, c.store), false)
 		c.note(what+", after netsyctl import etcd --cutover", err)
@@ -207,7 +209,7 @@ func (c *checks) keyring(ctx context.Context) {
 	case c.scheduled || master == nil:
 		err = c.readKeys(ctx)
 	default:
-		err = keyring.Check(ctx, keyring.Options{Store: c.store, Master: master, Dir: c.DataDir})
+		err = keyring.Check(ctx, keyring.Options{Store: c.store, Master: master, Dir: c.savedKeyringDir()})
 	}
 	if master != nil {
 		c.note(master.String(), err)

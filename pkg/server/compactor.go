@@ -77,7 +77,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 		err = proc.readKeys(ctx)
 	}
 	switch {
-	case errors.Is(err, admission.ErrMovePending), errors.Is(err, admission.ErrCutoverPending):
+	case errors.Is(err, admission.ErrMovePending), errors.Is(err, admission.ErrRestorePending), errors.Is(err, admission.ErrCutoverPending):
 		return compactor.Report{Outcome: compactor.NoCluster}, nil
 	case errors.Is(err, admission.ErrNoCluster):
 		return compactor.Report{Outcome: compactor.NoCluster}, err

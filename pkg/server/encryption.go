@@ -63,7 +63,7 @@ func (proc *process) readKeys(ctx context.Context) error {
 		return err
 	}
 	if master == nil {
-		return keyring.CheckPlain(ctx, proc.store, proc.DataDir)
+		return keyring.CheckPlain(ctx, proc.store, proc.savedKeyringDir())
 	}
 	ring, err := keyring.Open(ctx, proc.store, master)
 	if errors.Is(err, keyring.ErrNoKeyring) {

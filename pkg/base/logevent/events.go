@@ -47,6 +47,9 @@ const (
 	CopyReloading = "copy_reloading"
 	// AsideEmptied: A damaged file that had been set aside was emptied, because the disk is full.
 	AsideEmptied = "aside_emptied"
+	// ReplacedSetAside: A restore has replaced the node's cluster, so its old data was moved into a directory that you may
+	// delete.
+	ReplacedSetAside = "replaced_set_aside"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.
 	NewIncarnation = "new_incarnation"
 	// HistoryMismatch: The bucket was emptied, rolled back or replaced. The node serves no requests until it is
@@ -444,6 +447,8 @@ const (
 	MoveAnnounced = "move_announced"
 	// MoveAwaited: A process waits for a cluster to finish its move into this bucket.
 	MoveAwaited = "move_awaited"
+	// RestoreAwaited: A process waits for a restore to give this bucket its history.
+	RestoreAwaited = "restore_awaited"
 	// CutoverAwaited: A process waits, or has waited, for a cutover from etcd into this bucket.
 	CutoverAwaited = "cutover_awaited"
 	// StandbyFailing: A process that stands by for a cutover could not start. It keeps trying.

@@ -51,7 +51,7 @@ type RetiredError struct{ Cluster Cluster }
 func (e *RetiredError) Error() string {
 	if m := e.Cluster.Move; m.IsRestore() {
 		return fmt.Sprintf("a restore into %s has replaced the cluster, and this bucket is retired: name the new bucket in --bucket, or under "+
-			"storage in the cluster file, and move nodes' data directories aside (if netsyctl restore was interrupted, run it again)", m.To)
+			"storage in the cluster file (if netsyctl restore was interrupted, run it again)", m.To)
 	}
 	return fmt.Sprintf("the cluster has moved to %s, and this bucket is retired: name the new bucket in --bucket, or under "+
 		"storage in the cluster file (if netsyctl cluster move was interrupted, run it again)", e.Cluster.Move.To)

@@ -28,6 +28,11 @@ func Init(ctx context.Context, st objectstore.Store, master keyring.Master, secr
 	} else if kind == bucket.Cluster || kind == bucket.Seeded {
 		return fmt.Errorf("%s %w, so nothing was changed: start the nodes there, or name an empty prefix", st, ErrHasCluster)
 	}
+	if old := state.Predecessor(); old != nil { // its nodes wait here, and would serve an empty store to their clients
+		return fmt.Errorf("%s: %w: a restore of %s into it has begun: run that restore again, or name another prefix", st, ErrNotEmpty, old.Bucket)
+	} else if state.Err() != nil {
+		return state.Err()
+	}
 	b := Bucket{Store: st, FindLive: presumeLive}
 	if _, err := b.CheckEmpty(ctx); err != nil {
 		return err

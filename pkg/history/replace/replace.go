@@ -36,6 +36,7 @@ type Replacement struct {
 	o         Options
 	old       *backup.Retirer
 	successor registry.Move
+	replaced  bucket.Predecessor
 }
 
 // Begin builds the snapshot, and tries what Finish needs of both buckets.
@@ -45,6 +46,7 @@ func Begin(ctx context.Context, o Options) (*Replacement, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--retire-source needs a cluster in %s: %w", o.Restore.Source, err)
 	}
+	r.replaced = bucket.Predecessor{Bucket: o.Restore.Source.String(), HistoryID: cluster.HistoryID}
 	if r.Resumed = cluster.Durability.Mode == registry.ModeRetired; r.Resumed {
 		r.successor = cluster.Move
 		o.Restore, err = repeat(o.Restore, o.Into.Store.String(), cluster.Move)
@@ -110,10 +112,8 @@ var errSuccessorGone = errors.New("this restore was finished earlier, and its cl
 // Finish ends the old cluster, and only then publishes the snapshot. After backup.ErrUnfinished, the
 // same restore must be run again.
 func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) error {
-	// A keyring that is in the way must show while the old cluster still runs. This attempt's keyring
-	// also keeps a later attempt without the master key from writing an unencrypted snapshot.
 	if !r.Resumed {
-		if _, err := r.o.Into.InstallKeys(ctx, fill.Keys); err != nil {
+		if err := r.reserve(ctx, fill.Keys); err != nil {
 			return err
 		}
 	}
@@ -129,7 +129,7 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 	case r.Made.Last.Revision != origin:
 		return errOtherSnapshot
 	default:
-		err = r.o.Into.Fill(ctx, r.Draft, fill, r.o.Progress)
+		err = r.publish(ctx, fill)
 	}
 	if err == nil {
 		err = r.old.NotePublished(ctx)
@@ -141,4 +141,28 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 		return fmt.Errorf("%w: %w", backup.ErrUnfinished, err)
 	}
 	return nil
+}
+
+// reserve prepares the destination while the old cluster still runs, so that whatever is in the way shows then.
+func (r *Replacement) reserve(ctx context.Context, keys newbucket.Keys) error {
+	// From here on the old cluster's processes wait in the destination. One that has restarted there earlier has registered.
+	if err := r.replaced.Store(ctx, r.o.Into.Store); err != nil {
+		return err
+	}
+	if _, err := r.o.Into.CheckEmpty(ctx); err != nil {
+		return err
+	}
+	// This attempt's keyring keeps a later attempt without the master key from writing an unencrypted snapshot.
+	_, err := r.o.Into.InstallKeys(ctx, keys)
+	return err
+}
+
+// publish fills the destination, once the old cluster has ended. A node starts as soon as it sees the snapshot, so it
+// must learn before then that its old data may be set aside.
+func (r *Replacement) publish(ctx context.Context, fill newbucket.FillOptions) error {
+	r.replaced.Retired = true
+	if err := r.replaced.Store(ctx, r.o.Into.Store); err != nil {
+		return err
+	}
+	return r.o.Into.Fill(ctx, r.Draft, fill, r.o.Progress)
 }

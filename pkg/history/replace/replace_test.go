@@ -102,14 +102,27 @@ func (w *world) restore(faults ...fault.Fault) error {
 		if r.Key == objectlog.SnapshotKey(0) { // it only tries the permission
 			return
 		}
+		if old := w.predecessor(); old == nil || !old.Retired {
+			w.t.Errorf("nodes would refuse their disks: the snapshot is uploaded beside the predecessor %+v", old)
+		}
 		unlocked := w.unlocked.Load()
 		leasesEnded := unlocked != nil && time.Since(*unlocked) >= leaderlock.DefaultTimeout+leaseTime
 		if !w.isRetired() || !w.isFenced() || !leasesEnded {
 			w.t.Errorf("the snapshot is uploaded too early: retired %t, fenced %t, leases ended %t", w.isRetired(), w.isFenced(), leasesEnded)
 		}
 	}))
-	source := fault.New(w.Store, append(slices.Clone(faults), noteUnlock)...)
-	into := named{fault.New(w.into, append(slices.Clone(faults), checkUpload)...), w.into.String()}
+	checkRetirement := fault.If(fault.Puts(registry.ClusterKey), fault.Hook(func(*fault.Request) {
+		if w.predecessor() == nil {
+			w.t.Error("the old cluster is stopped before its nodes are told to wait in the destination")
+		}
+	}))
+	checkConsent := fault.If(fault.Puts(bucket.PredecessorKey), fault.Hook(func(r *fault.Request) {
+		if !r.Cond.IsAbsent() && !w.isFenced() {
+			w.t.Error("nodes are told to set their data aside before the old cluster has ended")
+		}
+	}))
+	source := fault.New(w.Store, append(slices.Clone(faults), noteUnlock, checkRetirement)...)
+	into := named{fault.New(w.into, append(slices.Clone(faults), checkUpload, checkConsent)...), w.into.String()}
 	r, err := replace.Begin(ctx, replace.Options{
 		Restore:   restore.Options{Source: source, Target: w.target, Jump: w.jump, Dir: w.t.TempDir()},
 		ClusterID: clusterID, Into: newbucket.Bucket{Store: into}, Progress: newbucket.Quiet{},
@@ -119,6 +132,10 @@ func (w *world) restore(faults ...fault.Fault) error {
 	}
 	defer r.Draft.Close()
 	return r.Finish(ctx, newbucket.FillOptions{Keys: w.keys})
+}
+
+func (w *world) predecessor() *bucket.Predecessor {
+	return bucket.Inspect(w.t.Context(), w.into).Predecessor()
 }
 
 func (w *world) snapshots() []objectlog.File {
@@ -136,6 +153,7 @@ func (w *world) checkReplaced() {
 	}
 	testutil.Equal(w.t, "whether the source is retired and fenced", w.isRetired() && w.isFenced(), true)
 	testutil.Equal(w.t, "whether the source knows that the restore is finished", recorded.Published, true)
+	testutil.Equal(w.t, "the predecessor", *w.predecessor(), bucket.Predecessor{Bucket: w.Store.String(), HistoryID: w.cluster().HistoryID, Retired: true})
 	verifytest.Check(w.t, w.Store)
 	verifytest.Check(w.t, w.into)
 }
@@ -310,4 +328,16 @@ func TestRefusalsLeaveTheCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// status advises netsyctl init for a bucket without a history.
+func TestInitLeavesAnInterruptedRestoreAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		err := w.restore(fault.If(fault.Ops(bucket.ElectorLockKey, "delete"), fault.Fail(objectstore.ErrPermanent)))
+		testutil.ErrorIs(t, "the first attempt", err, backup.ErrUnfinished)
+		err = newbucket.Init(t.Context(), w.into, nil, newbucket.Secrecy{AllowUnencrypted: true}, newbucket.Quiet{})
+		testutil.Contains(t, "init", fmt.Sprint(err), "run that restore again")
+		testutil.Must(t, w.restore())
+	})
 }

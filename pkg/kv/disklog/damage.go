@@ -107,8 +107,7 @@ func Exists(dir string) bool {
 }
 
 // SetAside renames the database of a closed data directory, so that an operator can inspect it, and returns the new
-// path. The next Open creates a new database with a new incarnation. The database is renamed before its auxiliary
-// files: if SetAside is interrupted, Open discards those that remain.
+// path. The next Open creates a new database with a new incarnation.
 func SetAside(dir string) (path string, err error) {
 	lock, err := lockDir(dir)
 	if err != nil {
@@ -120,18 +119,26 @@ func SetAside(dir string) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := os.Rename(from, to); err != nil {
+	if err := moveDatabase(from, to); err != nil {
 		return "", fmt.Errorf("mvcc: set aside: %w", err)
 	}
-	if err := fsutil.SyncDir(dir); err != nil {
-		return "", fmt.Errorf("mvcc: set aside: %w", err)
+	return to, nil
+}
+
+// moveDatabase renames a database before its auxiliary files. If it is interrupted, Open discards those that remain.
+func moveDatabase(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	if err := fsutil.SyncDir(filepath.Dir(from)); err != nil {
+		return err
 	}
 	for _, suffix := range sidecarSuffixes {
 		if err := os.Rename(from+suffix, to+suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return "", fmt.Errorf("mvcc: set aside: %w", err)
+			return err
 		}
 	}
-	return to, nil
+	return nil
 }
 
 // sidecarSuffixes lists the suffixes of the database's auxiliary files.

@@ -25,6 +25,7 @@ type Space struct {
 	Free     int64    // bytes
 	Database int64    // bytes, with the WAL and the journal
 	Aside    []string // the paths of the files that SetAside has moved away, unless they are empty
+	Replaced []string // the directories of SetReplacedAside
 }
 
 // SpaceOf returns the disk usage of a data directory.
@@ -33,6 +34,8 @@ func SpaceOf(dir string) (Space, error) {
 	s := Space{Free: diskOf(dir).free}
 	for _, e := range entries {
 		switch info, err := e.Info(); {
+		case e.IsDir() && strings.HasPrefix(e.Name(), replacedPrefix):
+			s.Replaced = append(s.Replaced, filepath.Join(dir, e.Name()))
 		case err != nil || !info.Mode().IsRegular() || info.Size() == 0:
 		case e.Name() == dbName || e.Name() == dbName+"-wal" || e.Name() == dbName+journalSuffix:
 			s.Database += info.Size()

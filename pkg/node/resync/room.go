@@ -36,11 +36,21 @@ func (h *Healer) keepRoom(ctx context.Context) {
 			if err != nil {
 				advice = "the node can't make room: " + err.Error()
 			}
-			h.advise(advice)
+			h.advise(withReplaced(advice, h.cfg.Store.Dir()))
 			calm = time.After(fullFor)
 			_ = wait.For(ctx, roomEvery) // ignore the error, because the select statement also detects that ctx has ended
 		}
 	}
+}
+
+// withReplaced leads the advice with the data from before a restore, if dir has any. The node never deletes that data:
+// a damaged bucket is a common reason for a restore, and the disk may then have the only copy of the later writes.
+func withReplaced(advice, dir string) string {
+	space, _ := disklog.SpaceOf(dir) // makeRoom has reported an unreadable directory
+	if advice == "" || len(space.Replaced) == 0 {
+		return advice
+	}
+	return "data from before a restore takes up room: delete or move " + strings.Join(space.Replaced, ", ") + "; " + advice
 }
 
 func (h *Healer) advise(advice string) {

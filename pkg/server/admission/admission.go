@@ -46,6 +46,10 @@ type Decision struct {
 	// Cutover is the cutover from etcd with which the bucket's cluster begins or has begun, or zero.
 	Cutover registry.Cutover
 
+	// Replaced is the cluster whose data is in the data directory, if a restore has replaced that cluster by this
+	// bucket's. The node was admitted as if the directory were empty, so it must set the data aside.
+	Replaced *bucket.Predecessor
+
 	// Founds is set for a node or an elector that starts a new cluster, so that refusing it interrupts no service. That
 	// excludes a cutover, which has already fenced etcd, and a node from which a lost bucket may have to be rebuilt.
 	Founds bool
@@ -66,13 +70,22 @@ var ErrMovePending = errors.New("the cluster has not moved here yet")
 var ErrCutoverPending = errors.New("waiting for netsyctl import etcd --cutover")
 
 // Decide returns an error unless p may start in the surveyed bucket. It writes nothing and never waits for a change.
-// After ErrNoCluster, ErrMovePending, ErrCutoverPending, ErrPeersElsewhere, ErrOldNode or an outage of the bucket,
-// call it again later with a new survey.
+// After ErrNoCluster, ErrMovePending, ErrRestorePending, ErrCutoverPending, ErrPeersElsewhere, ErrOldNode or an outage
+// of the bucket, call it again later with a new survey.
 func Decide(ctx context.Context, s *bucket.State, p Process) (Decision, error) {
 	if err := checkBucket(s, p); err != nil {
 		return Decision{}, err
 	}
-	return checkProcess(ctx, s, p)
+	replaced, err := checkRestore(ctx, s, p)
+	if err != nil {
+		return Decision{}, err
+	}
+	if replaced != nil {
+		p.DataDir = ""
+	}
+	d, err := checkProcess(ctx, s, p)
+	d.Replaced = replaced
+	return d, err
 }
 
 // checkProcess is the part of Decide that a process can rehearse before a cutover has handed over.

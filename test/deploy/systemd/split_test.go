@@ -20,7 +20,10 @@ const earlier = "fe7f6968"
 // onOneMachine fits the guides' examples to the test's machine.
 var onOneMachine = strings.NewReplacer(
 	"s3://my-copy/prod-2", "s3://netsy/copy-2",
+	"netsyctl restore --at 2026-03-01T12:00:00Z --into",
+	"set -a; . /etc/netsy/netsy.env; netsyctl restore --bucket s3://netsy/prod --at now --into",
 	"2026-03-01T12:00:00Z", "now",
+	"sed -i -e 's|", ": 's|", ". prod/env", ":", // there is no operator's folder
 	"--retire-source", "--retire-source --yes",
 	"scp ", ": ",
 	"netsyctl cluster move --bucket s3://my-bucket/prod",
@@ -108,7 +111,6 @@ func TestSplitRoles(t *testing.T) {
 	works("the split")
 
 	follow(t, m, "restore.md", "Back to an earlier moment", "s3://netsy/restored")
-	follow(t, m, "restore.md", "Start the nodes on the new bucket", "s3://netsy/restored")
 	works("a restore")
 
 	follow(t, m, "move-bucket.md", "Move", "s3://netsy/moved")

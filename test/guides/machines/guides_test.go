@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -31,7 +32,10 @@ func TestSettings(t *testing.T) { run(t, installed(t, "settings.md")) }
 
 func TestTroubleshooting(t *testing.T) { run(t, installed(t, "troubleshooting.md")) }
 
-func TestRestore(t *testing.T) { run(t, installed(t, "restore.md")) }
+// TestRestore logs how long writes pause.
+func TestRestore(t *testing.T) {
+	t.Log(regexp.MustCompile(`writes paused for [\d.]+ s`).FindString(run(t, installed(t, "restore.md"))))
+}
 
 func TestLostDisks(t *testing.T) { run(t, installed(t, "lost-disks.md")) }
 

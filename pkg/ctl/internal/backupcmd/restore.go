@@ -44,8 +44,9 @@ func Restore() *command.Spec {
 		Description: `Writes one snapshot into an empty bucket or prefix, where you can then start a new cluster. The source is
 only read and its cluster can keep running, but the two clusters must never serve the same clients.
 
-To replace the cluster, add --retire-source. That ends the old cluster for good before the new one can
-serve, and leaves its history readable. If the command is interrupted, run it again.
+To replace the cluster, first put the new bucket into the machines' settings, and add --retire-source. That
+ends the old cluster for good, and leaves its history readable. The nodes exit, set their data aside as
+they restart, and serve the restored state. If the command is interrupted, run it again.
 
 The result ends before the first record written after the given time. Timestamps come from the Primaries'
 clocks; the command warns if they disagree with the object store's clock. Writes not yet in the bucket
@@ -462,7 +463,9 @@ func (r *RestoreResult) Table(w io.Writer) {
 		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see "+
 			advice.Netsyctl("config", "show").String())
 	}
-	if r.Key != "" {
+	if r.SourceRetired {
+		table.Row(w, "next", "nodes that restart on the new bucket set their old data aside by themselves, as replaced-* in their data directories")
+	} else if r.Key != "" {
 		table.Row(w, "next", nextStep(r.Key, r.file, r.Encrypted != ""))
 	}
 	table.Rows(w, "warning", r.Warnings)
