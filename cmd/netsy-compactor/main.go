@@ -39,12 +39,13 @@ snapshot.restore_window needs. It also deletes expired pins. A service makes a p
 something to free.
 
 With --backup-bucket, or backup.bucket in the cluster file, it also keeps a copy in that
-second bucket. With --backup-only it does nothing else, and only reads the first.
+second bucket. With --backup-only it does nothing else, and only reads the first. Its health
+port is then 8082.
 
 With --follow-etcd it keeps a continuous backup of an etcd, which it only reads, in a bucket
 or prefix that is empty at first. A remote one needs a master key, or --allow-unencrypted.
-It then makes a pass every five minutes, unless --interval is set, and its health port,
-with the status page, is 8083. See docs/guides/follow-etcd.md.
+It then makes a pass every five minutes, unless --interval is set, and its health port
+has a status page. See docs/guides/follow-etcd.md.
 
    netsy-compactor --bucket s3://my-bucket/etcd --encryption-key master.key --follow-etcd http://127.0.0.1:2379
 
@@ -68,10 +69,19 @@ func main() {
 			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "output format of --once and --dry-run: table or json"}),
 			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot being built (default: the system's temporary directory)"},
 		),
+		Prepare:  useCopiersPort,
 		Run:      run,
 		Validate: validateFollowing,
 		Check:    checkStart,
 	}))
+}
+
+// useCopiersPort gives a copier a default health port of its own, because it may run beside a compactor.
+func useCopiersPort(c *cli.Context) error {
+	if !c.Bool("backup-only") || c.String("bind-health") != "" {
+		return nil
+	}
+	return c.Set("bind-health", ":8082")
 }
 
 func run(c *cli.Context, o server.Options) error {

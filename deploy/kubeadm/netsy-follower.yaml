@@ -20,7 +20,6 @@ spec:
         - --cacert=/etc/kubernetes/pki/etcd/ca.crt
         - --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
         - --key=/etc/kubernetes/pki/etcd/healthcheck-client.key
-        - --bind-health=:8083
       # Without an instance role:
       # env: [{name: AWS_SHARED_CREDENTIALS_FILE, value: /etc/kubernetes/pki/etcd/bucket-credentials}]
       ports:

@@ -43,3 +43,13 @@ func TestDefaultListener(t *testing.T) {
 		}
 	}
 }
+
+// One process of each role can share a machine, and Prometheus knows where to find it.
+func TestEachProgramHasItsHealthPort(t *testing.T) {
+	for program, want := range map[Program]string{NodeProgram: ":8080", ElectorProgram: ":8081", CompactorProgram: ":8083"} {
+		p, err := Resolve(program, env{"bucket": t.TempDir(), "data-dir": t.TempDir()}.get)
+		if err != nil || p.BindHealth != want {
+			t.Errorf("%v: got %q and %v, want %s", program, p.BindHealth, err, want)
+		}
+	}
+}

@@ -57,7 +57,7 @@ var serviceForm = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT_\d+_(TCP
 // program. Other unknown variables only cause a warning, because they may belong to the user or to a newer version.
 func CheckVariables(program Program, environ []string, hasFlag func(flag string) bool) (refused, warnings Problems) {
 	readers := variableReaders()
-	isSet := func(name string) bool { return !flags.IsEmpty(valueIn(environ, name)) || hasFlag(flagOf(name)) }
+	isSet := func(name string) bool { return !flags.IsEmpty(valueIn(environ, name)) || hasFlag(FlagOf(name)) }
 	isWanted := func(name string) bool { return readers[name]&program != 0 && !isSet(name) }
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")
@@ -113,7 +113,8 @@ func variableReaders() map[string]Program {
 	return readers
 }
 
-func flagOf(variable string) string {
+// FlagOf returns the name of the flag that a NETSY_ variable stands for.
+func FlagOf(variable string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, "NETSY_"), "_", "-"))
 }
 

@@ -36,7 +36,7 @@ func Flags(program Program) []cli.Flag {
 			continue
 		}
 		// Resolve applies the defaults, because it must know which settings were given.
-		text := s.def
+		text := s.defaultFor(program)
 		if text == "" && s.required&program == 0 {
 			text = s.defText
 		}

@@ -179,7 +179,7 @@ func (r *resolver) take(get func(string) string) {
 		}
 		r.given[s.flag] = v != ""
 		if v == "" {
-			v = s.def
+			v = s.defaultFor(program)
 		}
 		*s.at(r.process) = v
 	}

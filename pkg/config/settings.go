@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -40,7 +41,8 @@ type setting struct {
 	flag     string
 	env      string
 	def      string
-	defText  string // describes the default if def is empty
+	defOf    map[Program]string // instead of def, if each program has its own
+	defText  string             // describes the default if def is empty
 	doc      string
 	required Program // the programs that require the setting
 	advice   string  // advice for when a required setting is missing
@@ -52,6 +54,8 @@ type setting struct {
 	// reject.
 	canonical func(string) string
 }
+
+func (s *setting) defaultFor(program Program) string { return cmp.Or(s.defOf[program], s.def) }
 
 func canonicalBool(v string) string {
 	if b, err := flags.Bool(v); err == nil {
@@ -105,7 +109,9 @@ var processSettings = []setting{
 		canonical: canonicalAddress, doc: "Where nodes, other electors and netsyctl connect to the elector; on a node only with --with-elector."},
 	{flag: "advertise-election", env: "NETSY_ADVERTISE_ELECTION", defText: "host name, port of NETSY_BIND_ELECTION", programs: overTLS, at: func(p *Process) *string { return &p.AdvertiseElection },
 		canonical: canonicalAddress, doc: "host:port at which others reach NETSY_BIND_ELECTION."},
-	{flag: "bind-health", env: "NETSY_BIND_HEALTH", def: ":8080", programs: allPrograms, at: func(p *Process) *string { return &p.BindHealth },
+	{flag: "bind-health", env: "NETSY_BIND_HEALTH", programs: allPrograms, at: func(p *Process) *string { return &p.BindHealth },
+		defOf:     map[Program]string{NodeProgram: ":8080", ElectorProgram: ":8081", CompactorProgram: ":8083"},
+		defText:   "node :8080, elector :8081, copier :8082, compactor and follower :8083",
 		canonical: canonicalAddress, doc: "Plain HTTP: /healthz, /readyz, /metrics and, on nodes and electors, the status page at /status."},
 	{flag: "status-page", env: "NETSY_STATUS_PAGE", def: "true", programs: allPrograms, at: func(p *Process) *string { return &p.StatusPage },
 		canonical: canonicalBool, doc: "true or false: whether to serve the status page. A compactor has one only with --follow-etcd."},

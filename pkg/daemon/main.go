@@ -34,7 +34,8 @@ type Program struct {
 	Usage, Description string
 	// Synopsis replaces the usage line of --help. It should fit one screen, and may be empty.
 	Synopsis string
-	Flags    []cli.Flag // flags in addition to the settings
+	Flags    []cli.Flag               // flags in addition to the settings
+	Prepare  func(*cli.Context) error // sets the defaults that depend on Flags; may be nil
 	Run      func(*cli.Context, server.Options) error
 	Validate func(*cli.Context, *config.Process) error           // checks Flags for --validate; may be nil
 	Check    func(*cli.Context, server.Options, io.Writer) error // replaces the usual --check; may be nil
@@ -119,16 +120,13 @@ func (p Program) app(begins func()) *cli.App {
 				return strayArgument(p.Settings, c.Args().First())
 			}
 			begins()
-			var claims portClaims
-			defer claims.release()
-			taken := claims.taken
-			onlyChecks := c.Bool("validate") || c.Bool("check")
-			if onlyChecks {
-				taken = portTaken
+			if p.Prepare != nil {
+				if err := p.Prepare(c); err != nil {
+					return err
+				}
 			}
-			moved := chooseDefaultPorts(p.Settings, c, taken)
+			onlyChecks := c.Bool("validate") || c.Bool("check")
 			proc, err := config.FromFlags(p.Settings, c)
-			proc.Warnings = append(proc.Warnings, moved...)
 			for flag, with := range map[string]*bool{"with-elector": &proc.WithElector, "with-compactor": &proc.WithCompactor} {
 				if c.IsSet(flag) {
 					*with = c.Bool(flag)
@@ -200,7 +198,7 @@ func (p Program) validate(c *cli.Context, proc *config.Process, err error) error
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
-		if opensNoPort(c) {
+		if isSinglePass := c.Bool("once") || c.Bool("dry-run"); isSinglePass { // such a compactor opens no port
 			proc.BindHealth = ""
 		}
 		o := server.Options{Settings: proc, Logger: proc.NewLogger("check", os.Stderr)}

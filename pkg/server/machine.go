@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/migrate/standing"
 )
 
@@ -46,7 +47,8 @@ func (p port) openUnless(given net.Listener) (net.Listener, error) {
 func (p port) explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %s is %w: stop the process that listens there, or choose another port", p.setting, p.addr, standing.ErrInUse)
+		return fmt.Errorf("%s: %s is %w: stop the process that listens there, or choose another port with --%s",
+			p.setting, p.addr, standing.ErrInUse, config.FlagOf(p.setting))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s: %s is not an address of this machine: leave the host out to listen on all of them", p.setting, p.addr)
 	case errors.Is(err, fs.ErrPermission):

@@ -17,8 +17,8 @@ const (
 	region      = "eu-central-1" // as in the user data
 	credentials = "AWS_ACCESS_KEY_ID=netsy\nAWS_SECRET_ACCESS_KEY=netsy-local-only\n"
 	// The elector has the default health port, so the node needs another.
-	nodeHealth    = "http://localhost:8081"
-	electorHealth = "http://localhost:8080"
+	nodeHealth    = "http://localhost:8080"
+	electorHealth = "http://localhost:8081"
 )
 
 // s3Unit is the object storage: versitygw on a directory.
@@ -64,7 +64,7 @@ func configure(t *testing.T, m *machine) {
 		cp elector-elector-1.crt /etc/netsy/tls/elector.crt; cp elector-elector-1.key /etc/netsy/tls/elector.key
 		systemd-tmpfiles --create netsy.conf`)
 	m.put(t, "/etc/netsy/cluster.jsonc", clusterFile)
-	m.sh(t, "cat >> /etc/netsy/node.env <<'EOF'\nNETSY_NODE_ID=node-1\nNETSY_BIND_HEALTH=:8081\nNETSY_ADVERTISE_CLIENT=node-1.example.com:2378\n"+
+	m.sh(t, "cat >> /etc/netsy/node.env <<'EOF'\nNETSY_NODE_ID=node-1\nNETSY_ADVERTISE_CLIENT=node-1.example.com:2378\n"+
 		"NETSY_ADVERTISE_PEER=node-1.example.com:2381\n"+credentials+"EOF\n"+
 		"cat >> /etc/netsy/elector.env <<'EOF'\nNETSY_NODE_ID=elector-1\nNETSY_ADVERTISE_ELECTION=node-1.example.com:8443\n"+credentials+"EOF\n"+
 		"cat >> /etc/netsy/compactor.env <<'EOF'\n"+credentials+"EOF\n"+
