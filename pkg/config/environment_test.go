@@ -74,7 +74,7 @@ func TestEmptyVariables(t *testing.T) {
 				if want := readers&program != 0 && (mustRefuse.MatchString(name) || value == ", ,"); (len(refused) > 0) != want {
 					t.Errorf("%s, %s: got %v, want a refusal: %t", program, environ, refused, want)
 				}
-				if refused, _ := CheckVariables(program, environ, func(flag string) bool { return flag == flagOf(name) }); len(refused) > 0 {
+				if refused, _ := CheckVariables(program, environ, func(flag string) bool { return flag == FlagOf(name) }); len(refused) > 0 {
 					t.Errorf("%s, %s with its flag: got %v, want no refusal", program, environ, refused)
 				}
 			}

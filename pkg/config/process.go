@@ -179,7 +179,7 @@ func (r *resolver) take(get func(string) string) {
 		}
 		r.given[s.flag] = v != ""
 		if v == "" {
-			v = s.defaultFor(program)
+			v = s.defaultFor(r.program)
 		}
 		*s.at(r.process) = v
 	}

@@ -228,8 +228,10 @@ backup:
 service:
   # Routes clients to any ready node. A client that accepts several endpoints should use the pods' names instead.
   type: ClusterIP # or NodePort, LoadBalancer
-  # A Secret with tls.crt and tls.key, for serving clients at port 2379, and ca.crt. Each client needs a certificate
-  # from that CA.
+  # A Secret with clients-ca.crt and clients-ca.key, as in machine/tls of netsyctl setup. It opens port 2379 to clients
+  # with a certificate from that CA, and the nodes issue their own with it.
+  caSecret: ""
+  # Instead, a Secret with the nodes' tls.crt and tls.key, as from cert-manager, and the clients' ca.crt.
   tlsSecret: ""
   # Serve port 2379 without TLS instead. Whoever can connect has full access, so this needs networkPolicy.enabled.
   plainText: false

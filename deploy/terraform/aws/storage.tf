@@ -71,7 +71,7 @@ resource "aws_s3_object" "package" {
 
 # Keys stay out of the user data, which is not encrypted, and out of the bucket that they protect.
 resource "aws_ssm_parameter" "key" {
-  for_each = { "master.key" = var.files.master_key, "tls/server.key" = var.files.server_key } # by path in /etc/netsy
+  for_each = local.tls.keys
 
   name             = "/netsy/${var.name}/${each.key}"
   type             = "SecureString"

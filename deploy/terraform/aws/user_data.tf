@@ -1,5 +1,5 @@
-# The user data is that of deploy/cloud-init, with its example values replaced. This file adds the server's
-# key, the client listener and the registration at the load balancer.
+# The user data is that of deploy/cloud-init, with its example values replaced. This file adds the keys
+# and certificates, the client listener and the registration at the load balancer.
 locals {
   example = yamldecode(replace(replace(replace(
     file("${path.module}/../../cloud-init/aws-auto-scaling-group.yaml"),
@@ -8,19 +8,28 @@ locals {
     "/s3://my-packages/[^\"]+/", "s3://${aws_s3_object.package.bucket}/${aws_s3_object.package.key}",
   ))
 
+  # The files are listed by their paths in /etc/netsy.
+  tls = var.folder != null ? {
+    keys         = tomap({ "master.key" = "${var.folder}/master.key", "tls/clients-ca.key" = "${var.folder}/machine/tls/clients-ca.key" })
+    certificates = tomap({ "tls/clients-ca.crt" = "${var.folder}/machine/tls/clients-ca.crt" })
+    environment  = tomap({ NETSY_CA_KEY_FILE = "/etc/netsy/tls/clients-ca.key" })
+    } : {
+    keys         = tomap({ "master.key" = var.files.master_key, "tls/server.key" = var.files.server_key })
+    certificates = tomap({ "tls/clients-ca.crt" = var.files.ca_cert, "tls/server.crt" = var.files.server_cert })
+    environment  = tomap({ NETSY_CERT_FILE = "/etc/netsy/tls/server.crt", NETSY_KEY_FILE = "/etc/netsy/tls/server.key" })
+  }
+
   environment = merge({
     NETSY_BUCKET                = local.bucket_urls.main
     NETSY_ENCRYPTION_KEY        = "/etc/netsy/master.key"
     NETSY_LISTEN_CLIENT_URLS    = "https://0.0.0.0:2379"
     NETSY_ADVERTISE_CLIENT_URLS = local.endpoint
-    NETSY_CERT_FILE             = "/etc/netsy/tls/server.crt"
-    NETSY_KEY_FILE              = "/etc/netsy/tls/server.key"
     NETSY_TRUSTED_CA_FILE       = "/etc/netsy/tls/clients-ca.crt"
     NETSY_CLIENT_CERT_AUTH      = "true"
     NETSY_LOG_FORMAT            = "json"
-  }, var.backup == null ? {} : { NETSY_BACKUP_BUCKET = local.bucket_urls.copy }, var.environment)
+  }, local.tls.environment, var.backup == null ? {} : { NETSY_BACKUP_BUCKET = local.bucket_urls.copy }, var.environment)
 
-  public_files = { "tls/server.crt" = var.files.server_cert, "tls/clients-ca.crt" = var.files.ca_cert, "cluster.jsonc" = var.files.config }
+  public_files = merge(local.tls.certificates, { "cluster.jsonc" = var.files.config })
 
   user_data = merge(local.example, {
     write_files = concat(

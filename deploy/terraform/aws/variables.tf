@@ -96,8 +96,14 @@ variable "environment" {
   default     = {}
 }
 
+variable "folder" {
+  description = "The folder of netsyctl setup. The machines get its master key and its CA, and issue their own certificates. Their other settings come from this module."
+  type        = string
+  default     = null
+}
+
 variable "files" {
-  description = "Paths of the local files that the machines get."
+  description = "Paths of the local files that the machines get. With a folder, only package and config count."
   type = object({
     package     = optional(string, "netsy.deb")
     master_key  = optional(string, "master.key")

@@ -82,7 +82,7 @@ def check():
     for example in "eu-central-1", "netsy-prod", "my-packages", "my-netsy-bucket":
         assert example not in text, f"the user data still has the example {example}"
     text += Path("terraform.tfstate").read_text()
-    for key in Path("master.key"), Path("certs/server.key"):
+    for key in Path("prod/master.key"), Path("prod/certs/ca.key"):
         for secret in base64.b64encode(key.read_bytes()).decode(), max(key.read_text().split(), key=len):
             assert secret not in text, f"{key} is in the state or the user data"
 

@@ -21,15 +21,16 @@ func NetsyHosts(others ...string) []Host {
 }
 
 // ThreeNodes is for Options.Before: three nodes on NetsyHosts, with the clients' port and the encryption of
-// docs/guides/production.md. The clients' CA is in ./certs, and a directory stands in for s3://my-bucket/prod.
+// docs/guides/production.md. Its folder is ./prod, ./certs stands in for a copy of prod/certs, and
+// a directory stands in for s3://my-bucket/prod.
 const ThreeNodes = ThreeStoppedNodes + "start_nodes\n"
 
 // ThreeStoppedNodes leaves the bucket empty until the script calls start_nodes.
 const ThreeStoppedNodes = `
 mkdir -p objects logs /etc/netsy
-netsyctl cert ca --cluster-id netsy > /dev/null
-netsyctl cert node --dns '*.example.com' server > /dev/null
-netsyctl encryption generate /etc/netsy/master.key > /dev/null
+netsyctl setup --bucket ./objects --out prod > /dev/null
+cp prod/master.key /etc/netsy/
+ln -s prod/certs certs
 nodes_dir=$PWD
 netsyctl() { command netsyctl "${@/#s3:\/\/my-bucket\/prod/$nodes_dir/objects}"; }
 start_nodes() (
@@ -38,7 +39,7 @@ start_nodes() (
     ip=10.0.0.1$i
     netsy-node --bucket ./objects --encryption-key /etc/netsy/master.key --node-id node-$i --data-dir data-$i \
       --listen-client-urls https://$ip:2379 --advertise-client-urls https://node-$i.example.com:2379 \
-      --cert-file certs/server.crt --key-file certs/server.key --trusted-ca-file certs/ca.crt --client-cert-auth \
+      --trusted-ca-file certs/ca.crt --ca-key-file certs/ca.key --client-cert-auth \
       --bind-client $ip:2378 --bind-peer $ip:2381 --bind-election $ip:8443 --bind-health $ip:8080 > logs/node-$i.log 2>&1 &
     echo $! > logs/node-$i.pid
   done

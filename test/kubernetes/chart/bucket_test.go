@@ -54,6 +54,8 @@ func TestBucketWithCA(t *testing.T) {
 func TestClientsAreInvited(t *testing.T) {
 	const policy = `networkPolicy: {enabled: true, clients: [{podSelector: {}}]}`
 	for settings, c := range map[string]struct{ listens, refusal string }{
+		`{service: {caSecret: s}}`:                                   {listens: "https://:2379"},
+		`{service: {caSecret: s, tlsSecret: s}}`:                     {refusal: "set one"},
 		`{service: {tlsSecret: s}}`:                                  {listens: "https://:2379"},
 		`{service: {tlsSecret: s}, ` + policy + `}`:                  {listens: "https://:2379"},
 		`{service: {plainText: true}, ` + policy + `}`:               {listens: "http://:2379"},

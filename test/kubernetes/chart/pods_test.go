@@ -289,6 +289,9 @@ func (s *sandbox) environ() (env []string) {
 // CSI driver.
 func (s *sandbox) issue(t *testing.T, ca *identity.CA, spec corev1.PodSpec) {
 	t.Helper()
+	if key := s.env["NETSY_CA_KEY_FILE"]; key != "" {
+		check(t, ca.WriteFiles(s.env["NETSY_TRUSTED_CA_FILE"], key, true))
+	}
 	if cert := s.env["NETSY_CERT_FILE"]; cert != "" {
 		pair, err := ca.Issue(identity.IssueRequest{Role: identity.RolePeer, Name: "server", DNS: []string{"localhost"}, Validity: time.Hour})
 		check(t, err)

@@ -5,4 +5,4 @@ encryption:
 
 # Optional: lets clients with a certificate connect.
 service:
-  tlsSecret: netsy-clients-tls
+  caSecret: netsy-clients-ca

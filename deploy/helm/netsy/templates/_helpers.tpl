@@ -21,15 +21,20 @@ no dots, single hyphens. A name is never cut short: two releases could end up wi
 {{- if or (not .Values.bucket) (ne .Values.tls.source "secret") .Values.tls.nodesSecret -}}true{{- end -}}
 {{- end -}}
 
+{{/* The Secret with the TLS files of port 2379, or nothing. */}}
+{{- define "netsy.listenerSecret" -}}
+{{ or .Values.service.caSecret .Values.service.tlsSecret "" }}
+{{- end -}}
+
 {{/* The scheme of port 2379, or nothing if it is closed to other pods. */}}
 {{- define "netsy.listenerScheme" -}}
-{{- if and .Values.service.plainText .Values.service.tlsSecret -}}
-  {{- fail "service.plainText and service.tlsSecret both describe port 2379: set one" -}}
+{{- if gt (len (compact (list .Values.service.plainText .Values.service.caSecret .Values.service.tlsSecret))) 1 -}}
+  {{- fail "service.plainText, service.caSecret and service.tlsSecret all describe port 2379: set one" -}}
 {{- else if and .Values.service.plainText (not .Values.networkPolicy.enabled) -}}
-  {{- fail "service.plainText would let every pod read and change all data. Set service.tlsSecret instead, or set networkPolicy.enabled and name the clients in networkPolicy.clients" -}}
+  {{- fail "service.plainText would let every pod read and change all data. Set service.caSecret instead, or set networkPolicy.enabled and name the clients in networkPolicy.clients" -}}
 {{- else if .Values.service.plainText -}}
 http
-{{- else if .Values.service.tlsSecret -}}
+{{- else if include "netsy.listenerSecret" . -}}
 https
 {{- end -}}
 {{- end -}}

@@ -104,13 +104,20 @@ spec:
             - name: NETSY_ADVERTISE_CLIENT_URLS
               value: {{ . }}://$(NETSY_NODE_ID).{{ include "netsy.nodesDomain" $ }}:2379
             {{- end }}
-            {{- if .Values.service.tlsSecret }}
+            {{- if .Values.service.caSecret }}
+            - name: NETSY_CA_KEY_FILE
+              value: /etc/netsy/listener/clients-ca.key
+            - name: NETSY_TRUSTED_CA_FILE
+              value: /etc/netsy/listener/clients-ca.crt
+            {{- else if .Values.service.tlsSecret }}
             - name: NETSY_CERT_FILE
               value: /etc/netsy/listener/tls.crt
             - name: NETSY_KEY_FILE
               value: /etc/netsy/listener/tls.key
             - name: NETSY_TRUSTED_CA_FILE
               value: /etc/netsy/listener/ca.crt
+            {{- end }}
+            {{- if include "netsy.listenerSecret" . }}
             - name: NETSY_CLIENT_CERT_AUTH
               value: "true"
             {{- end }}
@@ -143,7 +150,7 @@ spec:
               mountPath: /etc/netsy/tls
               readOnly: true
             {{- end }}
-            {{- if .Values.service.tlsSecret }}
+            {{- if include "netsy.listenerSecret" . }}
             - name: listener
               mountPath: /etc/netsy/listener
               readOnly: true
@@ -166,7 +173,7 @@ spec:
         {{- $names := printf "%s,%s,%s.%s,localhost" $dns $svc $svc .Values.clusterDomain -}}
         {{- include "netsy.tlsVolume" (dict "root" . "role" "peer" "identity" "${POD_NAME}" "secret" .Values.tls.nodesSecret "dnsNames" $names) | nindent 8 }}
         {{- end }}
-        {{- with .Values.service.tlsSecret }}
+        {{- with include "netsy.listenerSecret" . }}
         - name: listener
           secret:
             secretName: {{ . }}

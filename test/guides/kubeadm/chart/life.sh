@@ -7,10 +7,10 @@ life() {
   cd "$ns"
   documented 'create namespace'
   kubectl label namespace "$ns" pod-security.kubernetes.io/enforce=restricted
-  for step in 'generic netsy-s3' 'encryption generate' 'cert ca' 'cert node' 'cert client' 'generic netsy-key' 'generic netsy-clients-tls' \
-    'netsyctl init'; do
+  for step in 'generic netsy-s3' 'netsyctl setup' 'generic netsy-key' 'generic netsy-clients-ca'; do
     documented "$step"
   done
+  (documented 'netsyctl init') # its variables must not reach the later commands
 
   install_release "$2" --set nodes.persistence.enabled=false
   touch acknowledged
@@ -38,8 +38,8 @@ life() {
   add_volumes 0 1 2
   documented 'helm install' --set image.tag=v1.2.4
   echo "$(service_address) prod-netsy.$ns.svc" >> /etc/hosts
-  stranger=(--endpoints "https://prod-netsy.$ns.svc:2379" --cacert certs/ca.crt)
-  connect_with "${stranger[@]}" --cert certs/client-app.crt --key certs/client-app.key
+  stranger=(--endpoints "https://prod-netsy.$ns.svc:2379" --cacert prod/certs/ca.crt)
+  connect_with "${stranger[@]}" --cert prod/certs/client-app.crt --key prod/certs/client-app.key
   check 3 'the reinstallation'
   if etcdctl "${stranger[@]}" get w-1; then false; fi
   { netsyctl du --bucket "s3://my-bucket/$ns" 2>&1 || :; } | grep 'master key'
@@ -63,7 +63,7 @@ life() {
 # install_release WITH_ELECTOR FLAG... installs the last release, which then serves plain text.
 install_release() {
   write_values "$1"
-  sed -i 's/tlsSecret: .*/plainText: true/' my-values.yaml
+  sed -i 's/caSecret: .*/plainText: true/' my-values.yaml
   ln -sfn "$RELEASED_SOURCE/deploy" deploy
   documented 'helm install' "${@:2}"
   connect_with --endpoints "$(service_address):2379"
