@@ -443,6 +443,14 @@ groups:
           summary: 'Netsy node {{ $labels.instance }} holds writes that the cluster has lost'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost
+      - alert: NetsyDiskFilling
+        expr: netsy_node_disk_free_bytes / netsy_node_disk_size_bytes < 0.2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of Netsy node {{ $labels.instance }} is filling'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free. Puts are rejected once the Primary''s disk is nearly full.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydiskfilling
       - alert: NetsyLocalStoreErrors
         expr: |-
           sum by (cluster, namespace, job, instance) (increase(netsy_mvcc_append_errors_total[10m])) > 0

@@ -100,5 +100,7 @@ func (n *Node) registerMetrics() {
 		return float64(n.mvcc.CompactRevision())
 	})
 	gauge("netsy_node_db_size_bytes", "Size of the local SQLite file.", func() float64 { s, _ := n.mvcc.Size(); return float64(s) })
+	gauge("netsy_node_disk_size_bytes", "Size of the data directory's file system.", func() float64 { s, _ := n.mvcc.DiskSpace(); return float64(s) })
+	gauge("netsy_node_disk_free_bytes", "Bytes of that file system that the node can still use.", func() float64 { _, f := n.mvcc.DiskSpace(); return float64(f) })
 	gauge("netsy_node_db_in_use_bytes", "Bytes in use in the local SQLite file.", func() float64 { _, s := n.mvcc.Size(); return float64(s) })
 }

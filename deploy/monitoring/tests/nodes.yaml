@@ -248,3 +248,20 @@ tests:
               summary: 'A client listener of Netsy node node-1 is nearly full'
               description: 'Netsy prod (storage/prod-netsy): a client listener of node-1 has at least 90% of the connections that it allows. At the limit, new clients wait.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylistenernearlimit'
+  - name: 'a disk fills, and the size of another is unknown'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_node_disk_size_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1000x40'}
+      - {series: 'netsy_node_disk_free_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '200x15 100x25'}
+      - {series: 'netsy_node_disk_size_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0x40'}
+      - {series: 'netsy_node_disk_free_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0x40'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: NetsyDiskFilling, exp_alerts: []}
+      - eval_time: 30m
+        alertname: NetsyDiskFilling
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
+            exp_annotations:
+              summary: 'The disk of Netsy node node-1 is filling'
+              description: 'Netsy prod (storage/prod-netsy): only 10% of the disk of node-1 is free. Puts are rejected once the Primary''s disk is nearly full.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydiskfilling'

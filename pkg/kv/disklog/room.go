@@ -21,6 +21,12 @@ func diskOf(dir string) disk {
 	return disk{size: int64(st.Blocks) * int64(st.Bsize), free: int64(st.Bavail) * int64(st.Bsize)}
 }
 
+// DiskSpace returns the size of the data directory's file system, and how much of it is free. Both are 0 if unknown.
+func (l *Log) DiskSpace() (size, free int64) {
+	d := diskOf(l.db.dir)
+	return d.size, d.free
+}
+
 // tight reports whether the disk is nearly full, in which case the log reclaims dead values and free pages eagerly.
 // It returns true well before free space falls to the reserve, because a sweep takes time.
 func (f fileSize) tight() bool {

@@ -30,7 +30,7 @@ func TestImage(t *testing.T) {
 	s.build(t, "netsy", args)
 	for name, part := range map[string]func(*testing.T, *store){
 		"configuration": configuration, "files": files, "programs": programsRun, "tools": toolsImage, "node": node,
-		"named volume": namedVolume, "volume of root": volumeOfRoot,
+		"named volume": namedVolume, "volume of root": volumeOfRoot, "first application": firstApplication,
 	} {
 		t.Run(name, func(t *testing.T) { part(t, s) })
 	}

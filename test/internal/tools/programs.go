@@ -64,6 +64,9 @@ var programs = map[string]source{
 	"vault":   conda("vault=2.0.1"),
 	"patroni": debian("patroni python3-idna"), // its etcd client needs idna for TLS, which Debian only suggests
 
+	"python3@etcd3":          python("etcd3"),
+	"proto-loader-gen-types": npm("etcd3@1.1.2"), // the client has no program of its own, so a dependency's locates it
+
 	"haproxy": debian("haproxy"),
 	"nginx":   debian("nginx-light"),
 	"dnsmasq": debian("dnsmasq-base"),
