@@ -65,7 +65,7 @@ func newWorld(t *testing.T) *world {
 	w.Write("-a")
 	w.Flush()
 	w.Documents(clusterID, 1, 0)
-	w.update(func(c *registry.Cluster) { c.LeaseTimeout = leaseTime })
+	w.update(func(c *registry.Cluster) { c.LeaseTimeout, c.HistoryID = leaseTime, "old" })
 	w.target.Revision = good
 	return w
 }
@@ -153,7 +153,7 @@ func (w *world) checkReplaced() {
 	}
 	testutil.Equal(w.t, "whether the source is retired and fenced", w.isRetired() && w.isFenced(), true)
 	testutil.Equal(w.t, "whether the source knows that the restore is finished", recorded.Published, true)
-	testutil.Equal(w.t, "the predecessor", *w.predecessor(), bucket.Predecessor{Bucket: w.Store.String(), HistoryID: w.cluster().HistoryID, Retired: true})
+	testutil.Equal(w.t, "the predecessor", *w.predecessor(), bucket.Predecessor{Bucket: "faulty " + w.Store.String(), HistoryID: "old", Retired: true})
 	verifytest.Check(w.t, w.Store)
 	verifytest.Check(w.t, w.into)
 }
