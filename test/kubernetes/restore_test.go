@@ -2,6 +2,7 @@ package kubernetes_test
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/informers"
 
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -39,11 +41,53 @@ func TestRestoreUnderAPIServer(t *testing.T) {
 	c.testRestores(t, backUp, restore)
 }
 
+// TestRestoreUnderControllers replaces three nodes and an elector by an earlier state, as under a service manager: each
+// process exits by itself, and restarts on the new bucket with its old disk. Kubernetes' programs keep running.
+func TestRestoreUnderControllers(t *testing.T) {
+	onlyOnNetsy(t)
+	c, controllers, _ := startWithControllersDespite(t, explainedRestore, "", cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.Local())
+	netsy, deployments := c.store.Netsy, c.client.AppsV1().Deployments("shop")
+	scale := func(replicas int) {
+		patch := fmt.Appendf(nil, `{"spec": {"replicas": %d}}`, replicas)
+		list, err := deployments.List(t.Context(), metav1.ListOptions{})
+		check(t, err)
+		_, err = deployments.Patch(t.Context(), list.Items[0].Name, types.MergePatchType, patch, metav1.PatchOptions{})
+		check(t, err)
+		c.awaitPods(t, "shop", replicas)
+	}
+	c.defineLamps(t)
+	c.namespace(t, "shop")
+	c.create(t, "shop", shopObjects...)
+	c.awaitPods(t, "shop", 2)
+	netsy.Ctl("pin", "add", "good")
+	scale(4)
+
+	restored := cluster.Directory(harness.CleanUpLast(t))
+	restore := netsy.StartCtl("restore", "--at", "good", "--into", restored.URL(), "--retire-source", "--yes")
+	for _, m := range netsy.Members() {
+		if m.Exit(2*proc.EventTimeout) == 0 {
+			t.Fatalf("%s ended with status 0, after which a service manager doesn't restart it:\n%s", m, m.Out)
+		}
+	}
+	netsy.UseBucket(restored)
+	c.store.Start()
+	if status := restore.Exit(proc.EventTimeout); status != 0 {
+		t.Fatalf("netsyctl ended with status %d:\n%s", status, restore.Out)
+	}
+	netsy.AwaitReady()
+	c.awaitPods(t, "shop", 2)
+	scale(3) // with stale caches, the controllers would count four pods
+	if !controllers.Running() {
+		t.Error("kube-controller-manager has ended")
+	}
+}
+
+var explainedRestore = append([]harness.Explained{
+	{Pattern: regexp.MustCompile(`compact failed: .*required revision has been compacted`), Reason: "the jump has compacted further"},
+}, explainedLoss...)
+
 func startForRestores(t *testing.T, store *harness.Store) *controlPlane {
-	explained := append([]harness.Explained{
-		{Pattern: regexp.MustCompile(`compact failed: .*required revision has been compacted`), Reason: "the jump has compacted further"},
-	}, explainedLoss...)
-	c := prepare(t, store, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explained...)
+	c := prepare(t, store, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explainedRestore...)
 	c.store.Start()
 	c.startAPI(t)
 	return c

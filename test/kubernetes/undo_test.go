@@ -191,13 +191,18 @@ func (c *controlPlane) defineLamps(t *testing.T) func() {
 // startWithControllers starts kube-apiserver, by default 1.34, and the controllers of 1.34. It uses
 // an encryption configuration unless that is empty.
 func startWithControllers(t *testing.T, encryption string, store ...cluster.Option) (_ *controlPlane, _ *harness.Process, kubeconfig string) {
+	return startWithControllersDespite(t, nil, encryption, store...)
+}
+
+// startWithControllersDespite also tolerates the given errors in kube-apiserver's log.
+func startWithControllersDespite(t *testing.T, explained []harness.Explained, encryption string, store ...cluster.Option) (_ *controlPlane, _ *harness.Process, kubeconfig string) {
 	last, dir := harness.CleanUpLast(t), proc.Dir(t)
 	options := harness.Options{Release: cmp.Or(harness.Release, "1.34"), EventTTL: time.Hour}
-	c := prepare(t, harness.On(last, cluster.New(last, store...)), options,
+	c := prepare(t, harness.On(last, cluster.New(last, store...)), options, append(slices.Clone(explained),
 		harness.Explained{Pattern: regexp.MustCompile(`is not allocated; repairing`), Reason: "that is how a Service gets its address back"},
 		harness.Explained{Pattern: regexp.MustCompile(`node port \d+ may have leaked: flagging`), Reason: "undo reserves a port before it writes the Service"},
 		harness.Explained{Pattern: regexp.MustCompile(`(?i)context canceled|client disconnected|http: Handler timeout|post-timeout activity|Timeout or abort while handling`),
-			Reason: "the controller-manager is killed at the end, with requests under way"})
+			Reason: "the controller-manager is killed at the end, with requests under way"})...)
 	write := func(name, content string) string {
 		check(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 		return filepath.Join(dir, name)
