@@ -37,5 +37,5 @@ func firstApplication(t *testing.T, s *store) {
 	certs := folder + "/certs/"
 	run(t, "nsenter", "--target", pid, "--net", "--", "curl", "-sS", "--fail-with-body", "https://127.0.0.1:2379/v3/kv/put",
 		"--cacert", certs+"ca.crt", "--cert", certs+"client-app.crt", "--key", certs+"client-app.key", "--data", `{"key": "a2V5"}`)
-	s.do(t, "podman", "exec", "netsy", "netsyctl", "config", "set", "compaction_retention=1h")
+	s.do(t, "podman", "exec", "netsy", "netsyctl", "config", "set", "--yes", "compaction_retention=1h")
 }
