@@ -1,6 +1,5 @@
-netsyctl setup --bucket ./objects --out prod
 export NETSY_ENCRYPTION_KEY=$PWD/prod/master.key
-netsyctl cert client --dir prod/certs kube-apiserver > issued
+netsyctl cert client --force --dir prod/certs kube-apiserver > issued
 printed_flags() { sed -n "s/^$1  *//p" issued; }
 step() { echo "$SECONDS s: $*"; }
 

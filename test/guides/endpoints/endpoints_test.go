@@ -14,6 +14,6 @@ func TestEveryMachineIsReplaced(t *testing.T) {
 	t.Log(guide.Run(t, guide.Options{
 		Page: "../../../docs/guides/endpoints.md", Own: []string{"/run"}, Timeout: 20 * time.Minute,
 		Path:   guide.Programs(t, "kube-apiserver@1.34", "etcdctl", "haproxy", "dnsmasq"),
-		Before: guide.Network, After: guide.Script(t, "after.sh"),
+		Before: guide.Network + "netsyctl setup --bucket ./objects --out prod", After: guide.Script(t, "after.sh"),
 	}))
 }

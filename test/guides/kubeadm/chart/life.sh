@@ -65,15 +65,14 @@ install_release() {
   write_values "$1"
   sed -i 's/caSecret: .*/plainText: true/' my-values.yaml
   ln -sfn "$RELEASED_SOURCE/deploy" deploy
-  documented 'helm install' "${@:2}"
+  documented 'helm install' --set networkPolicy.enabled=true "${@:2}"
   connect_with --endpoints "$(service_address):2379"
 }
 
 # upgrade FLAG... takes the changelog's steps from the release to this version.
 upgrade() {
   ln -sfn "$SOURCE/deploy" deploy
-  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values' \
-    --set networkPolicy.enabled=true "$@"
+  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values' "$@"
   check 3 'the upgrade'
   all_run v1.2.4
 }
