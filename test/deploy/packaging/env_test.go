@@ -21,7 +21,7 @@ import (
 // unused are variables that a program knows and its unit has no use for.
 var unused = map[string][]string{
 	"compactor": { // of a service; the unit makes one pass
-		"NETSY_BIND_HEALTH", "NETSY_ENABLE_PPROF", "NETSY_COMPACTOR_INTERVAL", "NETSY_BACKUP_ONLY", "NETSY_BACKUP_REPORT",
+		"NETSY_BIND_HEALTH", "NETSY_ENABLE_PPROF", "NETSY_BACKUP_ONLY", "NETSY_BACKUP_REPORT",
 		"NETSY_FOLLOW_ETCD", "NETSY_FOLLOW_INTERVAL", "NETSY_STATUS_PAGE",
 	},
 }
