@@ -15,6 +15,12 @@ import (
 // earlier is 0.11.0. The cluster is upgraded from it, and goes back to it.
 const earlier = "fe7f696882556fc52d35a00fa72cacc99426d125"
 
+// withServerCertificate gives the machines the settings of the earlier version, whose nodes issue no certificates.
+const withServerCertificate = `netsyctl cert node --ca-dir prod/certs --dir prod/machine/tls --dns '*.example.com' server
+rm prod/machine/tls/clients-ca.key
+sed -i '/^NETSY_CA_KEY_FILE=/c NETSY_CERT_FILE=/etc/netsy/tls/server.crt\nNETSY_KEY_FILE=/etc/netsy/tls/server.key' prod/machine/netsy.env
+`
+
 func TestUpgrade(t *testing.T) {
 	o := world(t, "upgrade.md")
 	dir, err := labTools()
@@ -33,7 +39,7 @@ func TestUpgrade(t *testing.T) {
 		}
 	}
 	o.Before += `for n in $NODES; do scp "$LAB_TOOLS/netsy-old.deb" node-$n:; done` + "\n"
-	o.Before += strings.ReplaceAll(install(t), "link-package", "dpkg -i netsy-old.deb")
+	o.Before += strings.NewReplacer("link-package", "dpkg -i netsy-old.deb", "netsyctl init", withServerCertificate+"netsyctl init").Replace(install(t))
 	o.Timeout = max(o.Timeout, 15*time.Minute)
 	run(t, o)
 }

@@ -54,7 +54,7 @@ copied() { await_json ".backup.revision >= $(etcdctl get any -w json | jq .heade
 begin_in() {
   local n
   for n in $NODES; do
-    ssh "node-$n" "rm -rf /var/lib/netsy; sed -i -e '/^NETSY_BUCKET=/c NETSY_BUCKET=$1' -e '/^NETSY_BACKUP_BUCKET=/s/$/-next/' /etc/netsy/*.env"
+    ssh "node-$n" "rm -rf /var/lib/netsy; sed -i -e '/^NETSY_BUCKET=/c NETSY_BUCKET=$1' -e '/^NETSY_BACKUP_BUCKET=/s/^[^?]*/&-next/' /etc/netsy/*.env"
   done
   export NETSY_BUCKET=$1
   start_all
