@@ -39,7 +39,11 @@ func TestUpgrade(t *testing.T) {
 		}
 	}
 	o.Before += `for n in $NODES; do scp "$LAB_TOOLS/netsy-old.deb" node-$n:; done` + "\n"
-	o.Before += strings.NewReplacer("link-package", "dpkg -i netsy-old.deb", "netsyctl init", withServerCertificate+"netsyctl init").Replace(install(t))
+	o.Before += strings.NewReplacer(
+		"link-package", "dpkg -i netsy-old.deb",
+		"netsyctl init", withServerCertificate+"netsyctl init",
+		"systemctl enable", "systemd-tmpfiles --create netsy.conf '&&' systemctl enable", // the earlier unit doesn't make the keys readable
+	).Replace(install(t))
 	o.Timeout = max(o.Timeout, 15*time.Minute)
 	run(t, o)
 }
