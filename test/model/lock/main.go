@@ -5,6 +5,10 @@
 // The deputy may take the lock at any time. The old holder may then act for a moment longer, which
 // the new one allows for.
 //
+// A lone holder may make the lock quiet, and then renews it by reading. A holder may release the lock as drained, and its
+// successor then waits for no lease. An elector of 0.11.0 refuses a quiet lock and ignores drained, so it is one that
+// never takes those steps.
+//
 // There are two electors. Messages are implicit: requests and responses may be delayed arbitrarily, and a write may
 // take effect at any time or never. Any process may pause, because it acts only when the search selects it.
 package main
@@ -35,6 +39,7 @@ type elector struct {
 	inTerm bool // it has begun its term in cluster.json, and was sure of the lock afterwards
 	behind bool // the other has named another Primary since its term began
 	first  bool // its term is the cluster's first, so it waits for no earlier leader's leases
+	reads  bool // the answer to a read of its quiet lock is on its way; only for the breakage "answer"
 
 	sent    uint8    // age of its newest write that is known to have succeeded
 	writes  [2]write // later writes with unknown outcomes
@@ -53,6 +58,7 @@ type write struct {
 	state  uint8
 	sent   uint8
 	deputy uint8
+	quiet  bool
 	vacant uint8 // set on a write that takes the lock
 }
 
@@ -68,7 +74,15 @@ type state struct {
 	leader   uint8 // the lock's holder, or released
 	deputy   uint8 // in the lock
 	recorded uint8 // the elector that cluster.json names as the last leader, or neverLed
+	mark     uint8 // of the lock's current version
 }
+
+const (
+	ordinary = iota
+	quiet
+	knocked
+	drained
+)
 
 const released, neverLed = 2, 2
 
@@ -98,12 +112,22 @@ var breakages = []struct{ name, what string }{
 	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
 	{"first", "a later leader waits for no earlier leases either"},
 	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
+	{"knock", "a waiter takes a quiet lock without knocking, as 0.11.0 would"},
+	{"recount", "a waiter counts the timeout from before the knock"},
+	{"loud", "a holder renews a lock that isn't quiet by reading it"},
+	{"answer", "a read of a quiet lock counts from its answer"},
+	{"adopt", "a holder that reads a knock counts that as a renewal"},
+	{"hushed", "a quiet lock may be challenged"},
+	{"drained", "every released lock counts as drained"},
+	{"inherited", "a holder calls the lock drained when only its own leases have expired"},
 }
 
 // mayAct reports whether e renewed the lock in time, and has recently heard from every possible deputy.
 func (e *elector) mayAct() bool {
 	return e.leads && e.sent < timeout && (!e.named[other] || e.shown[other] < touch) && (!e.named[former] || e.shown[former] < touch)
 }
+
+func (e *elector) earlierLeasesOver() bool { return e.first || e.vacant >= touch+lease }
 
 type emit func(t state, what, wrong string)
 
@@ -113,18 +137,23 @@ func (r rules) successors(w world, s *state, emit emit) {
 		return
 	}
 	emit(tick(w, *s), "time passes", "")
-	if s.leader != released { // any elector's challenge, however late it lands; a holder of an earlier version ignores it
+	if s.mark == quiet { // any elector's knock, however late it lands
+		t := *s
+		t.changed(-1, -1)
+		t.mark = knocked
+		if r["recount"] {
+			t.keepCounting(s)
+		}
+		emit(t, "a knock lands", "")
+	}
+	if s.leader != released && (s.mark != quiet || r["hushed"]) { // any elector's challenge; a holder of an earlier version ignores it
 		t := *s
 		if t.deputy = nobody; r["challenge"] {
 			t.leader = released
 		}
 		t.changed(-1, -1)
 		emit(t, "a challenge lands", "")
-		for i, e := range s.e {
-			if !e.leads {
-				t.e[i].seen = e.seen
-			}
-		}
+		t.keepCounting(s)
 		emit(t, "a challenge lands, and the waiting electors keep counting from the version before it", "")
 	}
 	for i := range s.e {
@@ -134,6 +163,15 @@ func (r rules) successors(w world, s *state, emit emit) {
 			r.waiting(w, s, i, emit)
 		}
 		r.fates(s, i, emit)
+	}
+}
+
+// keepCounting lets the waiting electors count the timeout from the version that they knew in before.
+func (s *state) keepCounting(before *state) {
+	for i, e := range before.e {
+		if !e.leads {
+			s.e[i].seen = e.seen
+		}
 	}
 }
 
@@ -189,8 +227,13 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 				te.named = [3]bool{}
 			}
 			emit(t, nm(i)+" renews the lock, with "+[]string{"no deputy", "the other as deputy"}[deputy], "")
+			if deputy == nobody {
+				te.writes[k].quiet = true
+				emit(t, nm(i)+" renews the lock as a quiet one", "")
+			}
 		}
 	}
+	r.reading(s, i, emit)
 	for _, name := range []uint8{other, former} { // a request arrives
 		ago := o.answer[name]
 		if ago != never && r["mark"] || name == other && r["identity"] {
@@ -209,6 +252,13 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		t.leader, t.deputy = released, nobody
 		t.changed(-1, -1)
 		emit(t, nm(i)+" ends its term and releases the lock", "")
+		if t.mark = drained; w.leases && e.inTerm {
+			if (e.earlierLeasesOver() || r["inherited"]) && e.granted >= lease {
+				emit(t, nm(i)+" releases the lock as drained, because all leases have expired", "")
+			}
+			t.e[0].granted, t.e[1].granted = never, never
+			emit(t, "the Primary steps down, and "+nm(i)+" releases the lock as drained", "")
+		}
 	}
 	if !w.leases {
 		return
@@ -232,13 +282,33 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		}
 		emit(t, nm(i)+" grants a lease", wrong)
 	}
-	if s.recorded == uint8(i) && (e.first || e.vacant >= touch+lease) && e.granted >= lease {
+	if s.recorded == uint8(i) && e.earlierLeasesOver() && e.granted >= lease {
 		t, wrong := *s, ""
 		t.e[1-i].behind = true
 		if o.granted < lease {
 			wrong = "another Primary while a lease is valid"
 		}
 		emit(t, nm(i)+" names another Primary", wrong)
+	}
+}
+
+// reading emits what the holder i can learn from a read of the lock. A read counts from when it was sent, so the one that
+// helps the holder most takes no time.
+func (r rules) reading(s *state, i int, emit emit) {
+	e, t := &s.e[i], *s
+	te := &t.e[i]
+	switch {
+	case e.reads:
+		te.reads, te.sent = false, 0
+		emit(t, nm(i)+" gets the answer to its read", "")
+	case e.seen != never && e.writes == [2]write{} && (s.mark == quiet || r["loud"]):
+		te.reads, te.sent = r["answer"], 0
+		emit(t, nm(i)+" reads the lock, which is unchanged", "")
+	case e.seen == never && s.leader == uint8(i) && s.mark == knocked:
+		if te.seen, te.writes = 0, [2]write{}; r["adopt"] {
+			te.sent = 0
+		}
+		emit(t, nm(i)+" reads the knock", "")
 	}
 }
 
@@ -290,6 +360,9 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		silence = max(silence, touch)
 	}
 	switch {
+	case s.mark == quiet && !r["knock"]:
+	case s.leader == released && (s.mark == drained || r["drained"]):
+		take(never, "it is drained")
 	case s.leader == released:
 		take(touch, "it is free")
 	case e.seen >= timeout:
@@ -307,7 +380,9 @@ func (r rules) fates(s *state, i int, emit emit) {
 		switch w.state {
 		case flying:
 			t.leader, t.deputy = uint8(i), w.deputy
-			t.changed(i, k)
+			if t.changed(i, k); w.quiet {
+				t.mark = quiet
+			}
 			emit(t, nm(i)+"'s write lands", "")
 		case landed, passed:
 			if !te.leads {
@@ -328,6 +403,7 @@ func (r rules) fates(s *state, i int, emit emit) {
 // changed records a new version of the lock, from write k of elector i. Writes conditional on the previous version now
 // fail.
 func (s *state) changed(i, k int) {
+	s.mark = ordinary
 	for j := range s.e {
 		s.e[j].seen = never
 		for l := range s.e[j].writes {
@@ -366,7 +442,7 @@ func (s *state) rename(i int) {
 }
 
 func (e *elector) end() {
-	e.leads, e.inTerm, e.behind, e.first = false, false, false, false
+	e.leads, e.inTerm, e.behind, e.first, e.reads = false, false, false, false, false
 	e.named, e.writes = [3]bool{}, [2]write{}
 	e.sent, e.vacant, e.shown = never, never, [3]uint8{never, never, never}
 }
