@@ -9,7 +9,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 const (
@@ -46,7 +45,7 @@ func (e *Elector) connectivity() *leaderlock.Connectivity {
 type advantage struct {
 	over    leaderlock.Holder
 	since   time.Time
-	version objectstore.Version // the lock's version at the first comparison
+	renewal string // the holder's last renewal at the first comparison
 }
 
 // watchLeader challenges a leader that is on the smaller side of a partition, until ctx ends.
@@ -63,9 +62,9 @@ func (e *Elector) watchLeader(ctx context.Context) {
 		case err != nil || lock.Connectivity == nil || !outreaches(own, *lock.Connectivity): // leaderlock already logs bucket errors
 			ahead = advantage{}
 		case ahead.over != lock.Holder:
-			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
+			ahead = advantage{over: lock.Holder, since: time.Now(), renewal: lock.Renewal}
 		case time.Since(ahead.since) < challengeAfter:
-		case lock.Version == ahead.version: // the leader may be dead, and then its lock goes stale anyway
+		case lock.Renewal == ahead.renewal: // the leader may be dead, and then its lock goes stale anyway
 		default:
 			e.challenge(ctx, lock, own)
 		}

@@ -72,7 +72,7 @@ func New(opt Options) (*Elector, error) {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: opt.Store, Keys: keys, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
-		Ask: ask, RoundTrip: roundTrip,
+		Ask: ask, RoundTrip: roundTrip, Alone: e.alone,
 		Connectivity: e.connectivity, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})
 	if err != nil {
@@ -197,7 +197,17 @@ func (e *Elector) lead(ctx context.Context) error {
 		e.opt.Metrics.leave()
 		e.opt.Logger.Info("leadership ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
 	}()
-	return l.run(ctx, known)
+	err = l.run(ctx, known)
+	if l.view().drained(e.ownState(context.WithoutCancel(ctx))) {
+		e.lock.MarkDrained()
+	}
+	return err
+}
+
+// alone reports whether this elector leads, and its own node is the whole cluster.
+func (e *Elector) alone() bool {
+	l := e.leader.Load()
+	return l != nil && l.view().isOnlyNode(leaderlock.NodeOf(e.opt.LeaderID))
 }
 
 // becomeLeader establishes the cluster's initial history if necessary, and then rewrites cluster.json, which fences any

@@ -16,6 +16,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -127,7 +128,7 @@ func (l *leader) tick(ctx context.Context) error {
 	l.e.opt.Metrics.countNodes(v.nodes)
 	if l.fresh {
 		l.fresh = false
-	} else if hasPrimary := v.hasPrimary(); !hasPrimary || l.pollNow.Load() || time.Since(l.lastPoll) >= l.pollInterval {
+	} else if hasPrimary := v.hasPrimary(); !hasPrimary || l.pollNow.Load() || l.untilPoll() <= 0 {
 		err := l.poll(ctx, hasPrimary)
 		l.notePoll(ctx, v.now, err)
 		if err != nil {
@@ -139,6 +140,16 @@ func (l *leader) tick(ctx context.Context) error {
 		return nil
 	}
 	return l.elect(ctx)
+}
+
+// untilPoll returns the time until the next regular poll. Under a quiet lock polls are rarer, because a new node's
+// elector calls or knocks. The leader still wakes at the usual interval, to notice that the lock is no longer quiet.
+func (l *leader) untilPoll() time.Duration {
+	interval := l.pollInterval
+	if l.e.lock.IsQuiet() {
+		interval = max(interval, leaderlock.QuietFor)
+	}
+	return interval - time.Since(l.lastPoll)
 }
 
 // notePoll tells watchAbility how long the polls have failed, if an election is due.
@@ -165,8 +176,8 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 		return err
 	}
 	v := l.view()
-	quiet := hasPrimary && !changed && !damaged && v.allHeard() && len(l.list.Gone()) == 0 && !v.clusterStale(l.read)
-	if !quiet {
+	settled := hasPrimary && !changed && !damaged && v.allHeard() && len(l.list.Gone()) == 0 && !v.clusterStale(l.read)
+	if !settled {
 		if err := l.readCluster(ctx); err != nil {
 			return err
 		}
@@ -182,7 +193,7 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	if damaged || l.writeUnknown {
 		return nil
 	}
-	if !quiet {
+	if !settled {
 		if err := l.deregister(ctx, &before); err != nil {
 			return err
 		}
@@ -318,7 +329,7 @@ func (l *leader) awaitNextTick(ctx context.Context, failed, epochUsed bool) erro
 		return wait.For(ctx, l.e.opt.RetryEvery)
 	}
 	if !failed && l.view().hasPrimary() {
-		return l.awaitChange(ctx, l.pollInterval-time.Since(l.lastPoll))
+		return l.awaitChange(ctx, min(l.untilPoll(), l.pollInterval))
 	}
 	if err := wait.For(ctx, changePause); err != nil {
 		return err

@@ -58,6 +58,13 @@ func (p prior) steppedDown() bool {
 	return p.answered() && record.Epoch(p.answer.ServedEpoch) == p.cluster.Epoch && !inTerm(p.answer)
 }
 
+// drained reports whether no read lease can be in use, provided that the leader grants no more. Only the Primary that
+// cluster.json names can have one, so it is enough that this Primary has stepped down. The argument is the state of the
+// node in the elector's own process, which may have stopped before a heartbeat could say so.
+func (v *view) drained(own *peerpb.NodeState) bool {
+	return v.leasesOver() || prior{v, own}.steppedDown() || prior{v, v.primary().lastState}.steppedDown()
+}
+
 func (v *view) promisedNext() bool {
 	return v.anyNode(func(n contact) bool { return record.Epoch(n.state.GetPromisedEpoch()) == v.cluster.Epoch+1 })
 }

@@ -2,11 +2,15 @@ package elector
 
 import (
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -473,4 +477,53 @@ func TestViewOfTheNodes(t *testing.T) {
 			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, v.mostNodesFollow(), v.lostByVoters(), want)
 		}
 	}
+}
+
+func TestDrainedExhaustively(t *testing.T) {
+	stepsDown := func(s *scene) *peerpb.NodeState {
+		down := proto.CloneOf(s.states[0])
+		down.PrimaryState = replica
+		return down
+	}
+	states := map[string]func(*scene) *peerpb.NodeState{
+		"unknown":      func(*scene) *peerpb.NodeState { return nil },
+		"active":       func(s *scene) *peerpb.NodeState { return s.states[0] },
+		"a replica's":  func(s *scene) *peerpb.NodeState { return s.states[1] },
+		"stepped down": stepsDown,
+		"about to begin": func(s *scene) *peerpb.NodeState {
+			state := stepsDown(s)
+			state.ServedEpoch--
+			return state
+		},
+		"another disk's": func(s *scene) *peerpb.NodeState {
+			state := stepsDown(s)
+			state.Incarnation = "another"
+			return state
+		},
+	}
+	inherited := func(s *scene) { s.leases.earlier, s.leases.vacant = time.Second, s.now }
+	for leases, grant := range map[string]change{"none": func(*scene) {}, "own": leased, "an earlier leader's": inherited} {
+		for heard, heardState := range states {
+			for own, ownState := range states {
+				s := newScene(grant)
+				s.nodes[0].lastState = heardState(s)
+				want := leases == "none" || heard == "stepped down" || own == "stepped down"
+				if got := s.view().drained(ownState(s)); got != want {
+					t.Errorf("leases: %s; last heartbeat: %s; own node: %s: drained is %t", leases, heard, own, got)
+				}
+			}
+		}
+	}
+}
+
+func TestIsOnlyNode(t *testing.T) {
+	alone := func(changes ...change) *view {
+		v := newScene(changes...).view()
+		maps.DeleteFunc(v.nodes, func(id string, _ contact) bool { return id != "n0" })
+		return v
+	}
+	testutil.Equal(t, "the lone Primary", alone().isOnlyNode("n0"), true)
+	testutil.Equal(t, "for a dedicated elector", alone().isOnlyNode(""), false)
+	testutil.Equal(t, "before its term", alone(idleSince(3)).isOnlyNode("n0"), false)
+	testutil.Equal(t, "with other nodes", newScene().view().isOnlyNode("n0"), false)
 }

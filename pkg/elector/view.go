@@ -123,6 +123,11 @@ func (v *view) allHeard() bool {
 	return !v.anyNode(absent) && len(quorum.Missing(v.cluster.Durability, refsOf(v.heard))) == 0
 }
 
+// isOnlyNode reports whether the given node is the only one that is registered, and is the active Primary.
+func (v *view) isOnlyNode(nodeID string) bool {
+	return len(v.nodes) == 1 && activePrimary(v.nodes[nodeID].state, &v.cluster)
+}
+
 // stopped reports whether all nodes have shut down gracefully, in which case the lack of a Primary is expected.
 func (v *view) stopped() bool {
 	return len(v.nodes) > 0 && !v.anyNode(func(n contact) bool { return !n.leaves })

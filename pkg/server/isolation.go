@@ -84,7 +84,7 @@ func (l lookout) renewedLock(ctx context.Context) *leaderlock.Status {
 	defer cancel()
 	first, _ := leaderlock.ReadStatus(ctx, l.store, bucket.ElectorLockKey, l.clusterID) // after an error, any version counts as new
 	for wait.For(ctx, time.Second) == nil {
-		if now, err := leaderlock.ReadStatus(ctx, l.store, bucket.ElectorLockKey, l.clusterID); err == nil && now.Version != first.Version {
+		if now, err := leaderlock.ReadStatus(ctx, l.store, bucket.ElectorLockKey, l.clusterID); err == nil && now.Renewal != first.Renewal {
 			return &now
 		}
 	}

@@ -34,14 +34,15 @@ func (r requests) with(changes requests) requests {
 
 // The budgets. The checks read each new chunk, which here includes those from before the count.
 var (
-	oneIdle = requests{
+	anyCluster = requests{
 		"put leader": 24, "put cluster.json": 0.2, "put probe": 0.2,
 		"list nodes": 3.2, "list snapshots": 0.8, "list chunks": 0.6, "list pins": 0.2,
 		"get probe": 4.2, "get cluster.json": 3.2, "get backup.json": 1, "get chunks": 1,
 		"stat trust": 6, "stat chunks": 1.4, "stat cluster.json": 0.4,
 	}
+	oneIdle      = anyCluster.with(requests{"put leader": 1, "get leader": 23, "list nodes": 1.2}) // its lock is quiet
 	oneWriting   = oneIdle.with(requests{"put chunks": 60, "list chunks": 3, "get chunks": 125, "stat chunks": 5})
-	threeIdle    = oneIdle.with(requests{"stat trust": 54, "get leader": 1, "get probe": 4.6, "get chunks": 2})
+	threeIdle    = anyCluster.with(requests{"stat trust": 54, "get leader": 1, "get probe": 4.6, "get chunks": 2})
 	threeWriting = threeIdle.with(requests{
 		"put chunks": 12, "get chunks": 27, "stat chunks": 18.2,
 		"put probe": 6.2, "delete probe": 6, "get cluster.json": 9.2, // the replicas' probes

@@ -17,18 +17,23 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
+// answersAfter returns a client of the bucket whose requests take exactly the given time.
+func answersAfter(latency time.Duration) func(*party) []fault.Fault {
+	return func(*party) []fault.Fault {
+		return []fault.Fault{func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+			sleep(ctx, latency)
+			return next(ctx, r)
+		}}
+	}
+}
+
 // playFar runs a story with three machines whose bucket answers after exactly the given time.
 func playFar(t *testing.T, name string, latency time.Duration, story func(*group)) {
 	t.Run(name, func(t *testing.T) {
 		s := groupSwarm(*seed)
 		s.API, s.Store, s.OneWriteASecond = etcdapi.ProfileEtcd, delays{}, false
 		simulate(t, s, asGroup(func(g *group) {
-			g.bucket.client = func(*party) []fault.Fault {
-				return []fault.Fault{func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-					sleep(ctx, latency)
-					return next(ctx, r)
-				}}
-			}
+			g.bucket.client = answersAfter(latency)
 			g.excuse(30 * latency * 4) // a start takes many requests
 			g.launch(3)
 			if g.settle(); !g.failed() {

@@ -24,8 +24,12 @@ import (
 // runOneCommand runs netsy-node --bucket with default settings. It has an embedded elector and
 // compactor, unless the world has separate ones.
 func (m *machine) runOneCommand(ctx context.Context, p *party) error {
+	return m.runNodeOf(ctx, p, m.w.swarm.Electors == 0)
+}
+
+func (m *machine) runNodeOf(ctx context.Context, p *party, withElector bool) error {
 	o := m.bucketOptions(p)
-	o.Settings.WithElector = m.w.swarm.Electors == 0
+	o.Settings.WithElector = withElector
 	o.Settings.WithCompactor = m.w.swarm.Snapshots.Compactors == 0
 	o.Adjust.Node = func(o *node.Options) { m.attach(o, p) }
 	return server.RunNode(ctx, o)

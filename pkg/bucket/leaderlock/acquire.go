@@ -21,13 +21,16 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) 
 	w.resetName()
 	for {
 		now, err := l.read(ctx)
+		if err == nil && now.Quiet && !l.own(now) {
+			now, err = l.knock(ctx, now)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return seen{}, time.Time{}, context.Cause(ctx)
 		case isPermanent(err):
 			return seen{}, time.Time{}, err
 		case err != nil:
-			l.o.Logger.Warn("can't read the leader lock, trying again", "event", logevent.LeaderLockUnreadable, "key", l.o.Key, "error", err)
+			l.o.Logger.Warn("can't check the leader lock, trying again", "event", logevent.LeaderLockUnreadable, "key", l.o.Key, "error", err)
 		case l.own(now) && now.Challenger.Session != "":
 			l.handOver(ctx, now)
 		default:
@@ -35,7 +38,7 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) 
 			if vacant, ok := l.free(now, &w, time.Now()); ok {
 				w.resetName()
 				l.noteVacant(vacant)
-				s, sent, err := l.changeHolder(ctx, now, l.o.LeaderID)
+				s, sent, err := l.changeHolder(ctx, now, l.holding())
 				if err == nil || isPermanent(err) {
 					return s, sent, err
 				}
@@ -130,15 +133,19 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 }
 
 // free reports whether this process may try to take the lock that it has just read. It also returns the time since
-// which no other process can have acted as leader.
+// which no other process can have acted as leader, or the zero time if nothing that one did is still in effect.
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
 	early := w.gone && !isFar(w.name) // by at most touch, which a restarted process allows for
 	switch {
+	case released && lock.Drained:
+		return time.Time{}, true
 	case absent || released || lock.Session == l.session:
 		return now, true
 	case l.own(lock): // the predecessor may have taken the lock early, just before it died
 		return now.Add(touch), true
+	case lock.Quiet: // its holder may have renewed it a moment ago, however old it is
+		return time.Time{}, false
 	case w.isDeputy() && !w.answered.IsZero() && (early || mayTakeOver(w.name, now, w.answered)):
 		return w.answered.Add(touch + extraOf(w.name)), true
 	case stale(now, w.since, l.o.Timeout):
@@ -210,15 +217,14 @@ const (
 	refusedEvery   = 200 * time.Millisecond
 )
 
-// changeHolder takes the lock for the given leader id, or releases the lock if the id is empty. It returns the newest
-// version that it knows, even with an error.
+// changeHolder takes or releases the lock, by writing b. It returns the newest version that it knows, even with an error.
 //
 // It retries a throttled or lost write, because giving up can leave the lock unused for the whole timeout. Each retry
 // is conditional on the same version, so other processes see at most one delayed write. Each version gets only one
 // series of retries: if that series fails, the store is down and not just busy.
-func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
+func (l *Lock) changeHolder(ctx context.Context, from seen, b body) (seen, time.Time, error) {
 	for left := refusedRepeats; ; left-- {
-		next, sent, err := l.swap(ctx, from, leader, "")
+		next, sent, err := l.swap(ctx, from, b)
 		if err == nil {
 			return next, sent, nil
 		}
@@ -246,23 +252,27 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 	}
 }
 
-// swap replaces the given version of the lock with a version that names the given leader and deputy. On error it
-// returns the attempted contents, without a version.
-func (l *Lock) swap(ctx context.Context, from seen, leader, deputy string) (seen, time.Time, error) {
-	b := body{
-		LeaderID: leader,
-		Address:  l.o.Address,
-		Session:  l.session,
-		Standby:  deputy,
-		HasKey:   l.o.Keys != nil,
-		Protocol: protocol.Current,
-	}
-	if leader != "" && l.o.Connectivity != nil {
+// holding returns the contents of a lock that this process holds.
+func (l *Lock) holding() body {
+	b := l.releasing(false)
+	b.LeaderID = l.o.LeaderID
+	if l.o.Connectivity != nil {
 		b.Connectivity = l.o.Connectivity()
 	}
+	return b
+}
+
+// releasing returns the contents of a lock that this process has released.
+func (l *Lock) releasing(drained bool) body {
+	return body{Address: l.o.Address, Session: l.session, HasKey: l.o.Keys != nil, Protocol: protocol.Current, Drained: drained}
+}
+
+// swap is like write, and notes when this process has become the holder. On error it returns the attempted contents,
+// without a version.
+func (l *Lock) swap(ctx context.Context, from seen, b body) (seen, time.Time, error) {
 	next, sent, err := l.write(ctx, from, b)
-	if err == nil && leader == l.o.LeaderID {
-		l.note(Holder{LeaderID: leader, Address: l.o.Address})
+	if err == nil && b.LeaderID != "" {
+		l.note(Holder{LeaderID: b.LeaderID, Address: b.Address})
 	}
 	return next, sent, err
 }

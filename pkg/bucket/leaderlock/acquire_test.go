@@ -258,7 +258,7 @@ func TestLoserOfARaceCountsAtOnce(t *testing.T) {
 					t.Fatal(err)
 				}
 				overtaken := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-					if _, _, err := winner.swap(ctx, seen{}, "a", ""); err != nil {
+					if _, _, err := winner.swap(ctx, seen{}, winner.holding()); err != nil {
 						t.Error(err)
 					}
 					return next(ctx, r)

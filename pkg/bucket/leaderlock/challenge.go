@@ -39,8 +39,11 @@ func (l *Lock) Challenge(ctx context.Context, s Status) error {
 	if s.Connectivity == nil {
 		return errors.New("leaderlock: the holder does not accept challenges")
 	}
+	if s.Quiet { // waiters count a challenged lock's timeout from the version before, which for a quiet one is too early
+		return errors.New("leaderlock: a quiet lock can be challenged only after a knock")
+	}
 	next := s.seen.body
-	next.Standby, next.Connectivity = "", nil
+	next.Standby, next.Connectivity, next.KnockOn = "", nil, ""
 	next.Challenger = challenger{LeaderID: l.o.LeaderID, Address: l.o.Address, Session: l.session, Of: next.WriteID}
 	_, _, err := l.write(ctx, s.seen, next)
 	select {

@@ -184,6 +184,7 @@ func (l *Lock) Answer(ctx context.Context, q Probe) Answer {
 	defer l.mu.Unlock()
 	a := Answer{Renewal: l.renewal}
 	if q.Standby != "" {
+		l.lastCompany = time.Now()
 		a.ID = l.deputies.ask(q, time.Now())
 		a.IsStandby = slices.Contains(l.deputies.named, q.Standby)
 		a.OtherStandby = !a.IsStandby && slices.ContainsFunc(l.deputies.named, func(name string) bool {

@@ -1,6 +1,7 @@
 package leaderlock
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -35,6 +36,10 @@ type body struct {
 	Standby   string    `json:"standby,omitempty"` // the waiter that may take the lock before the timeout
 	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
 
+	Drained bool   `json:"drained,omitempty"`  // released, and nothing that any holder has granted is still in use
+	Quiet   bool   `json:"-"`                  // the holder renews this version by reading it; stored as quietMark
+	KnockOn string `json:"knock_on,omitempty"` // write id of the quiet version that a waiter has replaced with this one
+
 	Protocol protocol.Version `json:"protocol,omitempty"` // the holder's, if it has written it
 
 	Connectivity *Connectivity `json:"reach,omitempty"` // nil if not reported, or if the holder is already challenged
@@ -65,6 +70,7 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 	if err := json.Unmarshal(b, &s.body); err != nil {
 		return seen{}, &DamagedError{Key: key, Err: err}
 	}
+	s.ClusterID, s.Quiet = CutQuietMark(s.ClusterID)
 	s.ClusterID, s.encrypted = encryption.UnmarkID(s.ClusterID)
 	switch {
 	case s.ClusterID != clusterID:
@@ -76,6 +82,9 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 }
 
 func (b body) encode() []byte {
+	if b.Quiet {
+		b.ClusterID += quietMark
+	}
 	out, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
 		panic(fmt.Sprintf("leaderlock: marshalling the lock: %v", err)) // unreachable: all fields can be marshalled
@@ -104,6 +113,12 @@ type Status struct {
 	HasKey       bool             // the current or last holder of the lock has a master key
 	Connectivity *Connectivity    // nil if not reported, or if the holder is already challenged
 
+	// Renewal differs between two reads if a holder has written the lock meanwhile. Version also changes with a
+	// waiter's knock, which is no sign of the holder's life.
+	Renewal string
+	// Quiet means that the holder writes the lock only every QuietFor.
+	Quiet bool
+
 	seen seen
 }
 
@@ -126,6 +141,8 @@ func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID str
 		Protocol:     s.Protocol,
 		HasKey:       s.HasKey,
 		Connectivity: s.Connectivity,
+		Renewal:      cmp.Or(s.KnockOn, s.WriteID),
+		Quiet:        s.Quiet,
 		seen:         s,
 	}, nil
 }

@@ -64,6 +64,10 @@ type Options struct {
 	// challenged.
 	Connectivity func() *Connectivity
 
+	// Alone, if set, reports whether the holder knows of no other process that could want the lock. The lock may then go
+	// quiet (quiet.go).
+	Alone func() bool
+
 	RenewEvery time.Duration // also the waiters' polling interval when they can't probe
 	Timeout    time.Duration // time without a renewal after which waiters take over
 
@@ -110,6 +114,8 @@ var (
 //   - The holder stops answering its deputy, a waiter that the object names, which then takes over sooner (deputy.go).
 //   - A waiter that reaches more of the cluster challenges the holder, which hands the lock over (challenge.go).
 //
+// A holder without rivals renews the object by reading it, until a waiter knocks (quiet.go).
+//
 // The holder counts its time from when it sent its last successful renewal, and a waiter from when it first saw that
 // version, which is later. So the holder's time ends first. A paused process notices that late, so a leader asks MayAct
 // just before it acts.
@@ -128,8 +134,12 @@ type Lock struct {
 	lastSent time.Time // when the last successful renewal was sent; zero if the lock is not held
 	renewal  string    // the write id of the last successful renewal
 	vacant   time.Time // see Vacant
+	drained  bool      // see MarkDrained
 	deputies deputies
 	holder   Holder
+
+	quiet       bool      // see IsQuiet
+	lastCompany time.Time // when the term began, or the holder last knew of a rival
 }
 
 // New returns a Lock. Call Run to compete for it.
@@ -159,11 +169,23 @@ func (l *Lock) Leads() bool {
 }
 
 // Vacant returns the time from which no other process acts as leader, which may be a moment in the
-// future. The result is valid while MayAct is true.
+// future. The result is valid while MayAct is true. A drained lock does not advance it, because a leader asks only in
+// order to wait out what its predecessors have granted.
 func (l *Lock) Vacant() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.vacant
+}
+
+// MarkDrained records that nothing which this or an earlier holder has granted is still in use. Run's callback calls it
+// last, when it can grant no more. If Run then releases the lock, the successor has nothing to wait out.
+func (l *Lock) MarkDrained() { l.swapDrained(true) }
+
+func (l *Lock) swapDrained(drained bool) (was bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	was, l.drained = l.drained, drained
+	return was
 }
 
 // Holder returns the last known holder of the lock, or the zero value if there is none.
@@ -205,19 +227,20 @@ func (l *Lock) lead(ctx context.Context, s seen, sent time.Time, lead func(conte
 	leadCtx, cancel := context.WithCancelCause(ctx)
 	r := &renewal{l: l, held: s, cancel: cancel}
 	r.renewed(sent)
+	l.noteCompany()
 	defer r.stop()
 	renewCtx, stopRenewing := context.WithCancel(leadCtx)
 	var wg sync.WaitGroup
 	wg.Go(func() { r.loop(renewCtx) })
 
 	err = lead(leadCtx)
-	cause := context.Cause(leadCtx)
+	cause, drained := context.Cause(leadCtx), l.swapDrained(false)
 	stopRenewing()
 	wg.Wait()
 	r.end(errReturned) // MayAct must be false before the lock is released
 	if errors.Is(cause, ErrLost) {
 		return true, cause
 	}
-	l.release(ctx, r)
+	l.release(ctx, r, drained)
 	return false, err
 }

@@ -28,7 +28,7 @@ func TestLockNamesTheHoldersProtocol(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := l.swap(t.Context(), old.seen, "new", ""); err != nil {
+	if _, _, err := l.swap(t.Context(), old.seen, l.holding()); err != nil {
 		t.Fatal(err)
 	}
 	expect(protocol.Current)

@@ -15,24 +15,29 @@ import (
 // out.
 const retryAfter = 500 * time.Millisecond
 
-// renewal keeps the lock for one term. While its loop method runs, no other goroutine accesses the fields held and
-// pending.
+// renewal keeps the lock for one term. While its loop method runs, no other goroutine accesses the fields held, written
+// and pending.
 type renewal struct {
 	l       *Lock
 	held    seen                 // the version last known to be ours
+	written time.Time            // when the last successful write was sent
 	pending map[string]time.Time // send times of the writes with unknown outcome, by write id
 	cancel  context.CancelCauseFunc
 	expiry  *time.Timer
 	over    bool // the term has ended permanently; guarded by Lock.mu
 }
 
-// renewed records that r.held was written successfully. It extends the term, counting from the time at which the write
-// was sent.
+// renewed records that r.held was written successfully, by a request that was sent at the given time.
 func (r *renewal) renewed(sent time.Time) {
-	r.pending = map[string]time.Time{}
+	r.written, r.pending = sent, map[string]time.Time{}
+	r.extend(sent)
+}
+
+// extend lets the term continue, counting from the time at which the request that confirmed r.held was sent.
+func (r *renewal) extend(sent time.Time) {
 	r.l.mu.Lock()
 	if !r.over {
-		r.l.lastSent, r.l.renewal = sent, r.held.WriteID
+		r.l.lastSent, r.l.renewal, r.l.quiet = sent, r.held.WriteID, r.held.Quiet
 		r.l.deputies.known(r.held.Standby)
 	}
 	r.l.mu.Unlock()
@@ -50,7 +55,7 @@ func (r *renewal) renewed(sent time.Time) {
 // end revokes the right to act, and then cancels the leader's context.
 func (r *renewal) end(cause error) {
 	r.l.mu.Lock()
-	r.over, r.l.lastSent, r.l.renewal = true, time.Time{}, ""
+	r.over, r.l.lastSent, r.l.renewal, r.l.quiet = true, time.Time{}, "", false
 	r.l.mu.Unlock()
 	r.cancel(cause)
 }
@@ -92,7 +97,15 @@ func (r *renewal) waitUntilDue(ctx context.Context) error {
 // renew makes one attempt to renew the lock. It returns ErrLost if the lock is no longer ours. After any other error,
 // the renewal is unconfirmed.
 func (r *renewal) renew(ctx context.Context) error {
-	next, sent, err := r.l.swap(ctx, r.held, r.l.o.LeaderID, r.l.nameDeputy())
+	if r.mayRenewByReading(time.Now()) {
+		if err := r.renewByReading(ctx); err != nil || r.l.mayBeQuiet() {
+			return err
+		}
+	}
+	b := r.l.holding()
+	b.Standby = r.l.nameDeputy()
+	b.Quiet = r.l.mayBeQuiet()
+	next, sent, err := r.l.swap(ctx, r.held, b)
 	if err == nil {
 		r.held = next
 		r.renewed(sent)
@@ -118,7 +131,15 @@ func (r *renewal) resolve(ctx context.Context, cause error) error {
 		return nil
 	case unchanged:
 		return cause
+	case knockedOn:
+		r.adoptKnock(now)
+		return r.renew(ctx) // at most once, because nobody knocks on an ordinary version
 	}
+	return r.lostTo(now)
+}
+
+// lostTo returns the error for a lock that another process has changed.
+func (r *renewal) lostTo(now seen) error {
 	if now.Challenger.Session != "" {
 		return fmt.Errorf("%w: %q has asked for %s", ErrLost, now.Challenger.LeaderID, r.l.o.Key)
 	}
@@ -131,6 +152,7 @@ const (
 	lost      verdict = iota
 	ours              // one of the pending writes succeeded
 	unchanged         // our previous version is still current
+	knockedOn         // a waiter has knocked on our previous version, or on a pending one
 )
 
 // classify compares the current lock with the holder's own writes. All pending writes are conditional on the same
@@ -145,23 +167,25 @@ func classify(now, held seen, pending map[string]time.Time) verdict {
 	if now.version == held.version {
 		return unchanged
 	}
+	if _, onPending := pending[now.KnockOn]; onPending || now.KnockOn == held.WriteID {
+		return knockedOn
+	}
 	return lost
 }
 
 // release gives the lock up so that a successor needn't wait for the timeout. It
 // may fail: the lock then goes stale by itself.
-func (l *Lock) release(ctx context.Context, r *renewal) {
+func (l *Lock) release(ctx context.Context, r *renewal, drained bool) {
 	l.awaitVacant()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.o.requestTimeout())
 	defer cancel()
 	from := r.held
-	if len(r.pending) > 0 {
-		now, err := l.read(ctx)
-		if err == nil && classify(now, from, r.pending) == ours {
+	if len(r.pending) > 0 || from.Quiet {
+		if now, err := l.read(ctx); err == nil && classify(now, from, r.pending) != lost {
 			from = now
 		}
 	}
-	if _, _, err := l.changeHolder(ctx, from, ""); err != nil {
+	if _, _, err := l.changeHolder(ctx, from, l.releasing(drained)); err != nil {
 		l.o.Logger.Info("leader lock not released, it will go stale", "event", logevent.LeaderLockNotReleased, "key", l.o.Key, "reason", err)
 		return
 	}

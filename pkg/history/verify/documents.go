@@ -113,7 +113,8 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 		case err != nil:
 			return "", fmt.Errorf("verify: %w", err)
 		case json.Unmarshal(b, &doc) == nil && doc.ClusterID != "":
-			id, _ := encryption.UnmarkID(doc.ClusterID)
+			id, _ := leaderlock.CutQuietMark(doc.ClusterID)
+			id, _ = encryption.UnmarkID(id)
 			return id, nil
 		}
 	}

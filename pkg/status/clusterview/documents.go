@@ -36,7 +36,7 @@ func (c *Collector) readLeadership(ctx context.Context, r *Reading) error {
 	}
 	r.Leadership = &Leadership{
 		Cluster:  cluster,
-		Elector:  leaderOf(lock.Holder, err),
+		Elector:  leaderOf(lock, err),
 		Renewed:  lock.Version,
 		Written:  lock.Modified,
 		LockAge:  age,
@@ -81,12 +81,12 @@ func (c *Collector) readRegistered(ctx context.Context, r *Reading) error {
 		return err
 	}
 	members, memberErr := c.reg.Members(ctx)
-	h, lockErr := leaderlock.Read(ctx, c.o.Store, bucket.CompactorLockKey, c.o.ClusterID)
+	lock, lockErr := leaderlock.ReadStatus(ctx, c.o.Store, bucket.CompactorLockKey, c.o.ClusterID)
 	r.Registered = &Registered{
 		Nodes:     nodes,
 		Gone:      c.list.Gone(),
 		Members:   members,
-		Compactor: leaderOf(h, lockErr),
+		Compactor: leaderOf(lock, lockErr),
 		Damaged:   damaged,
 		Problems: slices.Concat(
 			problems(memberErr, registry.ErrNotFound),
@@ -117,16 +117,16 @@ func redactRegistered(v *View) {
 	}
 }
 
-func leaderOf(h leaderlock.Holder, err error) *Leader {
-	if err != nil || h.LeaderID == "" {
+func leaderOf(lock leaderlock.Status, err error) *Leader {
+	if err != nil || lock.LeaderID == "" {
 		return nil
 	}
-	return &Leader{h.LeaderID, h.Address}
+	return &Leader{LeaderID: lock.LeaderID, Address: lock.Address, Quiet: lock.Quiet}
 }
 
 func nameOnly(l *Leader) *Leader {
 	if l == nil {
 		return nil
 	}
-	return &Leader{LeaderID: l.LeaderID}
+	return &Leader{LeaderID: l.LeaderID, Quiet: l.Quiet}
 }

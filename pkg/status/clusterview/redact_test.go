@@ -107,8 +107,8 @@ func TestEachPartIsRedacted(t *testing.T) {
 	answer := &peerpb.NodeState{NodeId: node.NodeID, Incarnation: node.Incarnation, HealthReason: secret, Readiness: &peerpb.Readiness{Reason: secret, Warning: secret}}
 	check := &scrub.Record{Error: secret, Damaged: []scrub.Damage{{Key: "pins/private", Problem: secret}}}
 	r := Reading{
-		Leadership: &Leadership{Elector: &Leader{"e", secret}, Problems: urls},
-		Registered: &Registered{Nodes: []registry.Node{node, silent}, Compactor: &Leader{"c", secret}},
+		Leadership: &Leadership{Elector: &Leader{LeaderID: "e", Address: secret}, Problems: urls},
+		Registered: &Registered{Nodes: []registry.Node{node, silent}, Compactor: &Leader{LeaderID: "c", Address: secret}},
 		Asked:      []Asked{{Registered: node, Answer: answer}, {Registered: silent, Err: errors.New(secret)}},
 		policy:     &settings.Document{LastPass: &settings.Pass{Failures: 1, Result: secret}},
 		view: View{

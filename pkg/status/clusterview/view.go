@@ -170,6 +170,7 @@ func refOf(r registry.NodeRef) *Ref {
 type Leader struct {
 	LeaderID string `json:"leader_id"`
 	Address  string `json:"address"`
+	Quiet    bool   `json:"quiet,omitempty"` // the elector of a lone node, which writes its lock only once a minute
 }
 
 // BuiltIn reports whether an elector runs inside a node, whose incarnation is then part of its id.

@@ -34,6 +34,17 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	return f, true
 }
 
+// silentNode returns a sentence about a node that could not be asked, and whose elector has stopped writing the lock.
+// For an observer without the cluster's key, that is the only sign of the node's death. It returns "" if there is none.
+func (s *Observation) silentNode() string {
+	e := s.View.Elector
+	silent, lapsed := s.LockLapsed()
+	if s.View.Asked || e == nil || !e.BuiltIn() || !lapsed || s.Trouble != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s has shown no sign of life for %s", ElectorName(e), text.Age(silent))
+}
+
 // LacksElector reports whether there is evidence that no elector is active.
 func (s *Observation) LacksElector() bool {
 	cause, _ := s.electorAbsence()
@@ -44,13 +55,13 @@ func (s *Observation) LacksElector() bool {
 // only the nodes show that, it also returns their ids: an elector may then run, but be cut off.
 func (s *Observation) electorAbsence() (cause string, unreached []string) {
 	e := s.View.Elector
-	silent := s.Leadership.Sub(s.Renewed)
+	silent, lapsed := s.LockLapsed()
 	switch {
 	case s.Leadership.IsZero(), blockedOnStorage(s.View) != nil: // no elector can renew its lock without object storage
 		return "", nil
 	case e == nil:
 		return "No elector leads", nil
-	case silent >= Lapsed && s.Trouble == nil:
+	case lapsed && s.Trouble == nil:
 		return fmt.Sprintf("No elector leads (the last one, %s, has not renewed its leadership for %s)", ElectorName(e), text.Age(silent)), nil
 	}
 	// The status page needs two reads of the lock to see that it has lapsed. The nodes notice sooner.
@@ -246,6 +257,10 @@ func termFindings(s *Observation) []Finding {
 	}
 	if s.stopped() {
 		return []Finding{note("No node is running.", "To resume, start `netsy-node`. An empty data directory will do.")}
+	}
+	if silent := s.silentNode(); silent != "" {
+		return []Finding{attention(silent+": it has died or can't write to the bucket, and no other elector has taken over.",
+			"Check that `netsy-node` is running there, and read its log.")}
 	}
 	var out []Finding
 	primary, noPrimary := primaryFinding(s)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
 
 func TestMissingElectorIsOneFinding(t *testing.T) {
@@ -72,6 +74,27 @@ func TestOwnTimeoutShowsNoLostQuorum(t *testing.T) {
 			if strings.Contains(found, claim) != tc.lost {
 				t.Errorf("%s: want %q to appear: %t; got %s", name, claim, tc.lost, found)
 			}
+		}
+	}
+}
+
+func TestLockShowsWhetherAnUnaskedNodeLives(t *testing.T) {
+	c := registry.Cluster{Epoch: 1, Primary: ref(0, "1"), Durability: registry.Durability{Mode: registry.ModeObjectStorage}}
+	for _, tc := range []struct {
+		quiet bool
+		age   time.Duration
+		want  Verdict
+	}{
+		{false, 8 * time.Second, Unknown}, {false, 9 * time.Second, Degraded},
+		{true, 68 * time.Second, Unknown}, {true, 69 * time.Second, Degraded},
+	} {
+		s := observe(c, replica(0))
+		s.View.Asked, s.Asked, s.View.Nodes[0].State = false, time.Time{}, nil
+		s.View.Elector = &clusterview.Leader{LeaderID: leaderlock.NodeLeaderID("n0", "1"), Quiet: tc.quiet}
+		s.DateLock(tc.age)
+		r := s.Report()
+		if isDead := strings.Contains(fmt.Sprint(r.Findings), "n0 has shown no sign of life"); r.Verdict != tc.want || isDead != (tc.want == Degraded) {
+			t.Errorf("quiet: %t, written %v ago: got %+v, want %s", tc.quiet, tc.age, r, tc.want)
 		}
 	}
 }

@@ -87,9 +87,9 @@ func (f Finding) String() string {
 }
 
 const (
-	// Lapsed is the time after which an unrenewed lock counts as expired. It is just under the 10 s interval at which
-	// the status page reads the lock.
-	Lapsed = 9 * time.Second
+	// lapsedAfter is the time after which an unrenewed lock counts as expired. It is just under the 10 s interval at
+	// which the status page reads the lock.
+	lapsedAfter = 9 * time.Second
 	// FlushedBy is the age by which a record should be in object storage. It allows for a cluster file that sets
 	// replication.chunk_buffer.threshold_age_minutes to 1.
 	FlushedBy = 3 * time.Minute

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/advice"
+	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/status/clusterview"
 )
@@ -115,13 +116,22 @@ func Observe(ctx context.Context, o clusterview.Options) (*Observation, error) {
 // can't show that renewals have stopped.
 func (s *Observation) DateLock(age time.Duration) {
 	e := s.View.Elector
-	// If no node answers, that also explains the silence of an elector inside one.
-	if e == nil || (e.BuiltIn() && !s.anyNode(answered)) {
+	// If the nodes were asked and none answers, that also explains the silence of an elector inside one.
+	if e == nil || (e.BuiltIn() && s.View.Asked && !s.anyNode(answered)) {
 		return
 	}
 	if renewed := s.Leadership.Add(-age); renewed.Before(s.Renewed) {
 		s.Renewed = renewed
 	}
+}
+
+// LockLapsed reports whether the leading elector should have written its lock again by now, and how long ago it last did.
+func (s *Observation) LockLapsed() (silent time.Duration, lapsed bool) {
+	silent = s.Leadership.Sub(s.Renewed)
+	if e := s.View.Elector; e != nil && e.Quiet {
+		return silent, silent >= leaderlock.QuietFor+lapsedAfter
+	}
+	return silent, silent >= lapsedAfter
 }
 
 // TermKnown reports whether the observer knows which node is Primary, or that there is none.

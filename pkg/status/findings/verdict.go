@@ -88,6 +88,8 @@ func (s *Observation) judgeWithoutAnswers() (Verdict, string) {
 		return Unknown, "The bucket rejects writes, so the nodes can't be asked."
 	case s.bucketIsFresh() && s.View.Primary == nil, s.answersAreFresh() && !s.Registered.IsZero() && !s.anyNode(mayRun):
 		return Down, summary(s)
+	case s.silentNode() != "":
+		return Degraded, s.silentNode() + "."
 	case s.answersAreFresh() && s.anyNode(func(n *clusterview.Node) bool { return n.Error != "" }):
 		return Unknown, "No node answers this process."
 	}

@@ -88,7 +88,7 @@ func electorFact(s *pageData) fact {
 	if r := s.View.Roles; r != nil {
 		f.Detail += "; waiting: " + r.Waiting()
 	}
-	if silent := s.Leadership.Sub(s.Renewed); silent >= findings.Lapsed {
+	if silent, lapsed := s.LockLapsed(); lapsed {
 		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", text.Age(silent)), findings.Attention
 	}
 	return f

@@ -208,12 +208,19 @@ const (
 	deafElectorAfter = noElectorAfter + abandonedAfter + 20*time.Second
 )
 
+func (l Lock) isAbandoned() bool {
+	if l.Quiet {
+		return l.Unchanged >= leaderlock.QuietFor+abandonedAfter
+	}
+	return l.Unchanged >= abandonedAfter
+}
+
 func electorAdvice(f *Facts) string {
 	switch waited := min(f.LeaderlessFor, f.SinceContact); {
 	case !f.lacksElector() || !f.Lock.Known || waited < noElectorAfter:
 	case f.Lock.Holder == "":
 		return "no elector heard for 5 s, writes are not served: start netsy-elector or use --with-elector"
-	case waited >= noElectorAfter+abandonedAfter && f.Lock.Unchanged >= abandonedAfter:
+	case waited >= noElectorAfter+abandonedAfter && f.Lock.isAbandoned():
 		return "no elector heard, writes are not served: " + f.Lock.Holder + " was the last one, " +
 			"and is gone; start it, or another netsy-elector, or use --with-elector"
 	case waited >= deafElectorAfter && f.Lock.Renewed:

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/cluster/fitness"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // change alters the facts of a healthy replica.
@@ -207,6 +209,35 @@ func TestNoLeader(t *testing.T) {
 	} {
 		if got := Assess(c.facts).NoLeader; got != c.want {
 			t.Errorf("%s: NoLeader is %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestQuietLockIsAbandonedLater(t *testing.T) {
+	for _, c := range []struct {
+		quiet     bool
+		unchanged time.Duration
+		gone      bool
+	}{{false, 8 * time.Second, true}, {true, 67 * time.Second, false}, {true, 68 * time.Second, true}} {
+		f := &Facts{LeaderlessFor: time.Hour, SinceContact: time.Hour, Lock: Lock{Known: true, Holder: "e", Quiet: c.quiet, Unchanged: c.unchanged}}
+		if advice := electorAdvice(f); strings.Contains(advice, "is gone") != c.gone {
+			t.Errorf("%+v: the advice is %q", c, advice)
+		}
+	}
+}
+
+func TestKnockIsNoRenewal(t *testing.T) {
+	var r lockReads
+	for _, c := range []struct {
+		lock    leaderlock.Status
+		renewed bool
+	}{
+		{leaderlock.Status{Info: objectstore.Info{Version: "1"}, Renewal: "a", Quiet: true}, false},
+		{leaderlock.Status{Info: objectstore.Info{Version: "2"}, Renewal: "a"}, false},
+		{leaderlock.Status{Info: objectstore.Info{Version: "3"}, Renewal: "b"}, true},
+	} {
+		if r.add(c.lock, nil); r.facts().Renewed != c.renewed {
+			t.Errorf("after version %s: renewed is %t", c.lock.Version, !c.renewed)
 		}
 	}
 }

@@ -106,10 +106,10 @@ func (m *Monitor) readLock(ctx context.Context) {
 
 // lockReads accumulates the reads of the electors' lock.
 type lockReads struct {
-	last    Lock // without Renewed
-	version objectstore.Version
-	since   time.Time // when that version was first read
-	changed bool      // another version was read before
+	last    Lock      // without Renewed
+	renewal string    // the holder's last write
+	since   time.Time // when that write was first read
+	changed bool      // another was read before
 }
 
 func (r *lockReads) add(s leaderlock.Status, err error) {
@@ -117,19 +117,20 @@ func (r *lockReads) add(s leaderlock.Status, err error) {
 	if err != nil {
 		return
 	}
-	if s.Version != r.version {
-		r.version, r.since, r.changed = s.Version, time.Now(), r.version != ""
+	if s.Renewal != r.renewal {
+		r.renewal, r.since, r.changed = s.Renewal, time.Now(), r.renewal != ""
 	}
 	r.last = Lock{
 		Known:     true,
 		Holder:    s.LeaderID,
 		Serving:   s.Connectivity != nil && s.Connectivity.Serving,
+		Quiet:     s.Quiet,
 		Unchanged: time.Since(r.since),
 	}
 }
 
 func (r *lockReads) facts() Lock {
 	l := r.last
-	l.Renewed = r.changed && time.Since(r.since) < leaderlock.DefaultTimeout
+	l.Renewed = r.changed && !l.Quiet && time.Since(r.since) < leaderlock.DefaultTimeout
 	return l
 }

@@ -107,7 +107,8 @@ type Lock struct {
 	Known     bool          // the last read succeeded, or found no lock
 	Holder    string        // empty if there is no lock, or it was released
 	Serving   bool          // the holder reports an active Primary
-	Renewed   bool          // the lock has changed lately; one read alone proves nothing
+	Quiet     bool          // the holder knows of no other node yet, and rarely writes the lock
+	Renewed   bool          // the holder has written the lock lately, and it is not quiet; one read alone proves nothing
 	Unchanged time.Duration // between the first and the last read of the current version
 }
 
