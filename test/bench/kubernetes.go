@@ -104,12 +104,18 @@ func measureKubernetes(ctx context.Context, b *builds, o options, r *results) er
 	return nil
 }
 
-// installations returns three nodes of netsy-node --bucket, and the stores that they are compared with.
+// twoNodesName names a Netsy of two nodes. It survives the loss of a machine, so it is compared with three members of etcd.
+const twoNodesName = "two-nodes"
+
+// installations returns three and two nodes of netsy-node --bucket, and the stores that they are compared with.
 func (o options) installations(byDefault ...string) []kind {
 	if len(o.stores) > 0 {
 		o.peers = o.stores
 	}
-	kinds := []kind{{"netsy", "netsy-node --bucket", bucketNodes("", clusterNodes, onS3)}}
+	kinds := []kind{
+		{"netsy", "netsy-node --bucket", bucketNodes("", clusterNodes, onS3)},
+		{twoNodesName, "netsy-node --bucket on two machines", bucketNodes("", 2, onS3)},
+	}
 	for _, k := range o.peerKinds(clusterNodes, onS3, byDefault...) {
 		if k.name == besideName {
 			k.start = bucketNodes(o.beside, clusterNodes, onS3)
@@ -203,7 +209,7 @@ func (k *kubernetesRun) settle(ctx context.Context, o options) error {
 	if err := compact(ctx, k.pods().kv(0), revision-2); err != nil {
 		return err
 	}
-	if isNetsy := k.t.name == "netsy" || k.t.name == besideName; isNetsy && revision > snapshotAfter {
+	if isNetsy := k.t.name != etcdName && k.t.name != t4Name; isNetsy && revision > snapshotAfter {
 		if err := k.t.awaitMetric(ctx, snapshotsMetric, 1); err != nil {
 			return err
 		}

@@ -57,7 +57,7 @@ func printPhases(o options, all []phaseResult) {
 		if len(stores) == 0 {
 			continue
 		}
-		title := fmt.Sprintf("%d members, %s pods; %s", clusterNodes, grouped(o.pods), p.what)
+		title := fmt.Sprintf("%s pods; %s", grouped(o.pods), p.what)
 		names := mapped(stores, func(r phaseResult) string { return r.Store })
 		table := newTable(o.out, title, append([]string{p.name}, names...)...)
 		for i, f := range stores[0].figures() {

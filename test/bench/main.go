@@ -53,7 +53,7 @@ type options struct {
 	rounds     int
 	updates    int
 
-	pods, rate               int
+	pods, rate, turns        int
 	rates                    []int
 	svg                      string
 	period, patience, outage time.Duration
@@ -133,11 +133,12 @@ func parse(args []string) (o options, err error) {
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	names("stores", "rates, kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
+	names("stores", "rates, kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", twoNodesName, besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
 	number("pods", "rates, kubernetes, recovery, follow, strain, cutover: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes, follow, strain: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
 	numbers("rates", "rates: the writes a second to measure (default 90,180,360,720)", &o.rates)
+	number("turns", "rates: how often each store is started, filled and measured, in turn with the others (default 1)", &o.turns)
 	f.StringVar(&o.svg, "svg", "", "rates: `file` for a picture of the p99 against the rate")
 	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in rates and follow, and of a profile in large (default 45s)")
 	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away or frozen (default 5m)")

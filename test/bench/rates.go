@@ -43,7 +43,7 @@ func (r rateResult) p99s() []time.Duration {
 
 // measureRates repeats the phase "busy" at rising rates, to show at which rate the stores' latencies part.
 func measureRates(ctx context.Context, b *builds, o options, r *results) error {
-	for _, store := range o.installations(etcdName) {
+	for _, store := range slices.Repeat(o.installations(etcdName), max(o.turns, 1)) {
 		r.attempt(ctx, o, "rates: "+store.name, func() error {
 			return withFilledStore(ctx, b, o, store, func(ctx context.Context, k *kubernetesRun) error { return k.raiseRate(ctx, o, r) })
 		})
@@ -69,27 +69,42 @@ func (k *kubernetesRun) raiseRate(ctx context.Context, o options, r *results) er
 			logf("%d writes a second: %s", rate, round)
 			result.Rounds = append(result.Rounds, round)
 		}
-		r.Rates = append(r.Rates, result)
+		r.addRate(result)
 	}
 	return nil
 }
 
-// printRisingRates prints the medians of the rounds, with a row for each rate and store.
+// addRate adds the rounds of one turn to those of the same store and rate.
+func (r *results) addRate(turn rateResult) {
+	i := slices.IndexFunc(r.Rates, func(earlier rateResult) bool { return earlier.Store == turn.Store && earlier.Rate == turn.Rate })
+	if i < 0 {
+		r.Rates = append(r.Rates, turn)
+		return
+	}
+	r.Rates[i].Rounds = append(r.Rates[i].Rounds, turn.Rounds...)
+}
+
+// printRisingRates prints a row for each rate and store. CPU and bytes are those of all rounds together, because a median
+// would leave out the snapshots. The other figures are medians of the rounds.
 func printRisingRates(o options, all []rateResult) {
-	title := fmt.Sprintf("%d members, %s pods; %d × %v at each rate, each with a compaction", clusterNodes, grouped(o.pods), o.rounds, o.period)
+	title := fmt.Sprintf("%s pods; %d × %d × %v at each rate, each with a compaction", grouped(o.pods), max(o.turns, 1), o.rounds, o.period)
 	table := newTable(o.out, title, "writes a second", "store", "load", "idle", "other processes", "median of writes, ms", "p99 of writes, ms",
-		"cores of the members", "MB written a minute", "failed writes")
+		"p99 of watch lag, ms", "cores of the members", "MB written a minute", "peak anonymous memory", "snapshots", "failed writes")
 	byRate := slices.SortedStableFunc(slices.Values(all), func(a, b rateResult) int { return a.Rate - b.Rate })
 	for _, r := range byRate {
 		p50 := median(mapped(r.Rounds, func(p phaseResult) time.Duration { return p.P50 }))
+		lag := median(mapped(r.Rounds, func(p phaseResult) time.Duration { return p.LagP99 }))
 		others := median(mapped(r.Rounds, func(p phaseResult) float64 { return p.shareOfCores(p.OtherCPU) }))
-		cores := median(mapped(r.Rounds, func(p phaseResult) float64 { return share(p.CPU, p.Took) }))
-		written := median(mapped(r.Rounds, func(p phaseResult) float64 { return float64(p.Written) / 1e6 / p.Took.Minutes() }))
-		failed := 0
+		var sum phaseResult
 		for _, p := range r.Rounds {
-			failed += p.Failed
+			sum.Took += p.Took
+			sum.CPU += p.CPU
+			sum.Written += p.Written
+			sum.Snapshots += p.Snapshots
+			sum.Failed += p.Failed
+			sum.Memory.Anon = max(sum.Memory.Anon, p.Memory.Anon)
 		}
-		table.row(grouped(r.Rate), r.Store, loadName(r.idle()), percent(r.idle()), percent(others), millis(p50), spreadOf(r.p99s(), millis),
-			fmt.Sprintf("%.2f", cores), grouped(written), failed)
+		table.row(grouped(r.Rate), r.Store, loadName(r.idle()), percent(r.idle()), percent(others), millis(p50), spreadOf(r.p99s(), millis), millis(lag),
+			fmt.Sprintf("%.2f", share(sum.CPU, sum.Took)), grouped(float64(sum.Written)/1e6/sum.Took.Minutes()), mib(sum.Memory.Anon), sum.Snapshots, sum.Failed)
 	}
 }

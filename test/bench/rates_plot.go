@@ -51,7 +51,7 @@ func plotRates(all []rateResult) []byte {
 	stores := slices.Compact(mapped(all, func(r rateResult) string { return r.Store }))
 	for i, store := range stores {
 		color := plotColors[i%len(plotColors)]
-		fmt.Fprintf(svg, `<text x="%d" y="24" fill="%s" font-weight="bold">● %s</text>`+"\n", plotRight-80*(len(stores)-i), color, store)
+		fmt.Fprintf(svg, `<text x="%d" y="24" fill="%s" font-weight="bold">● %s</text>`+"\n", plotRight-100*(len(stores)-i), color, store)
 		a.drawLine(svg, color, slices.DeleteFunc(slices.Clone(all), func(r rateResult) bool { return r.Store != store }))
 	}
 	svg.WriteString("</svg>\n")

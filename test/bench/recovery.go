@@ -66,7 +66,7 @@ func measureRecovery(ctx context.Context, b *builds, o options, r *results) erro
 	distant := func(_ context.Context, _ *builds, dir string) (storage, error) {
 		return gw.storage(filepath.Base(dir), proxy.URL)
 	}
-	kinds := slices.DeleteFunc(o.installations(etcdName), func(k kind) bool { return k.name == t4Name })
+	kinds := slices.DeleteFunc(o.installations(etcdName), func(k kind) bool { return k.name == t4Name || k.name == twoNodesName })
 	columns := append([]string{"recovery"}, mapped(kinds, func(k kind) string { return k.name })...)
 	table := newTable(o.out, fmt.Sprintf("Recovery, in %d rounds", o.rounds), columns...)
 	for _, rec := range recoveries(o, distant) {

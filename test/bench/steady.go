@@ -58,10 +58,14 @@ func measureSteady(ctx context.Context, b *builds, o options, r *results) error 
 const smallCacheName = "small-cache"
 
 func (r *results) steady(ctx context.Context, b *builds, o options, nodes int) {
-	kinds := append([]kind{
+	kinds := []kind{
 		{"netsy", "Netsy with its defaults", netsyNodes(nodes, onS3)},
 		{smallCacheName, "Netsy with a small cache", netsyNodes(nodes, o.withCache(onS3))},
-	}, o.peerKinds(nodes, onS3, etcdName, t4Name)...)
+	}
+	if nodes == clusterNodes {
+		kinds = append(kinds, kind{twoNodesName, "Netsy on two machines", netsyNodes(2, onS3)})
+	}
+	kinds = append(kinds, o.peerKinds(nodes, onS3, etcdName, t4Name)...)
 	var stores []*steadyStore
 	for _, k := range kinds {
 		s := &steadyStore{Name: k.name, Nodes: nodes}

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// printSteady prints the rates and the costs. The first two stores are Netsy, with its default and with a small cache.
+// printSteady prints the rates and the costs. The first stores are Netsy: with its defaults, with a small cache, and perhaps on two
+// machines.
 func printSteady(o options, stores []*steadyStore) {
 	var names []string
 	for _, s := range stores {
@@ -17,12 +18,15 @@ func printSteady(o options, stores []*steadyStore) {
 }
 
 func printRates(o options, names []string, stores []*steadyStore) {
-	columns, peers := append([]string{"a second"}, names...), stores[2:]
+	own := max(2, slices.Index(names, twoNodesName)+1)
+	columns, peers := append([]string{"a second"}, names...), stores[own:]
 	var pairs [][2]*steadyStore
 	for i, peer := range peers {
 		pairs = append(pairs, [2]*steadyStore{stores[0], peer})
 		if i == 0 {
-			pairs = append(pairs, [2]*steadyStore{stores[1], peer})
+			for _, variant := range stores[1:own] {
+				pairs = append(pairs, [2]*steadyStore{variant, peer})
+			}
 		}
 	}
 	for _, p := range pairs {
