@@ -137,7 +137,7 @@ func (db *database) installBatch(b block.Batch, recs []record.Record) error {
 	}
 	added := u.compressed[len(u.compressed)-len(recs):]
 	for i := range added {
-		added[i] = recs[i].Compressed
+		added[i] = slices.Clone(recs[i].Compressed) // the caller may reuse its memory
 	}
 	db.install(*db.state.Load(), u)
 	db.folder.wake(u.bytes >= foldBytes || db.journal.HalfFull())

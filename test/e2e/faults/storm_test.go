@@ -42,6 +42,7 @@ const most = 3
 // must serve again with a consistent history.
 func TestStorm(t *testing.T) {
 	t.Run("bucket", func(t *testing.T) { newCluster(t, cluster.Nodes(3)).storm(true) })
+	t.Run("two machines", func(t *testing.T) { newCluster(t, cluster.Nodes(2)).storm(true) })
 	t.Run("separate roles", func(t *testing.T) {
 		// Nodes that lost their disk load snapshots. The log is kept, because the checks read all of it.
 		often := cluster.Set("snapshot", map[string]any{"threshold_records": 100, "retention": "24h"})
