@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -185,9 +186,25 @@ func CheckTLSURLs(value string) error {
 			return err
 		} else if e.Plain {
 			return fmt.Errorf("must have URLs that begin with https:// or unixs:// (got %q)", text)
+		} else if e.Network != "unix" && strings.ContainsFunc(e.Address, func(r rune) bool { return r > unicode.MaxASCII }) {
+			return fmt.Errorf("must have host names that a certificate can hold: write %q in Punycode, as DNS does", text)
 		}
 	}
 	return nil
+}
+
+// CheckListenURLs returns the problems that a node with the default ports would find in these client listeners.
+func CheckListenURLs(value string) error {
+	r := &resolver{program: NodeProgram, process: &Process{}, bad: map[string]bool{}, given: map[string]bool{}}
+	r.take(func(flag string) string { return map[string]string{ListenClientFlag: value}[flag] })
+	bound := map[string]string{}
+	for _, p := range ports {
+		if host, port, err := splitBind(*settingOf(p.bind).at(r.process)); err == nil {
+			bound[net.JoinHostPort(host, port)] = p.bind
+		}
+	}
+	r.checkEndpoints(ListenClientFlag, bound)
+	return r.problems.orNil()
 }
 
 // maxSocketPath is the longest name that a Unix socket can have on Linux.

@@ -32,7 +32,7 @@ func (proc *process) admit(ctx context.Context, role presence.Role) error {
 	announced := ""
 	awaitCommand := func(event, reason string) error {
 		proc.status.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting
-		proc.status.set(reason)
+		proc.status.wait(reason)
 		if announced != reason {
 			announced = reason
 			proc.log.Info(reason, "event", event)

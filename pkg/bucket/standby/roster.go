@@ -46,7 +46,7 @@ func (rs Roster) CheckCluster(nodes int, encrypted bool) error {
 			return fmt.Errorf("%q has the cluster id %q, and %q has %q", first.Name, first.ClusterID, r.Name, r.ClusterID)
 		case r.Trust != first.Trust:
 			return fmt.Errorf("only one of %q and %q has a CA", first.Name, r.Name)
-		case r.Protocol != first.Protocol:
+		case r.Protocol.TooOld() != first.Protocol.TooOld():
 			return fmt.Errorf("%q and %q have different versions: upgrade the older one", first.Name, r.Name)
 		}
 	}

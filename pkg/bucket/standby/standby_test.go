@@ -12,21 +12,25 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/bucket/presence"
+	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 func TestCheckCluster(t *testing.T) {
 	for want, spoil := range map[string]func(*Report){
-		"<nil>":              func(*Report) {},
+		"<nil>":              func(r *Report) { r.Protocol = protocol.Current },
 		"1 of 2 nodes":       func(r *Report) { r.Role = presence.Elector },
 		"no elector":         func(r *Report) { r.Elects = false },
 		"lacks the master":   func(r *Report) { r.HasKey = false },
 		"the cluster id":     func(r *Report) { r.ClusterID = "other" },
 		"has a CA":           func(r *Report) { r.Trust = registry.TrustBucket },
-		"different versions": func(r *Report) { r.Protocol++ },
+		"different versions": func(r *Report) { r.Protocol-- },
 	} {
-		rs := Roster{{Role: presence.Node, HasKey: true}, {Role: presence.Node, HasKey: true, Elects: true}}
+		rs := Roster{
+			{Role: presence.Node, HasKey: true, Protocol: protocol.Oldest},
+			{Role: presence.Node, HasKey: true, Elects: true, Protocol: protocol.Oldest},
+		}
 		spoil(&rs[1])
 		if got := fmt.Sprint(rs.CheckCluster(2, true)); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -10,11 +10,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket"
 	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/history/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -32,6 +34,9 @@ type Replacement struct {
 	Draft   *snapshot.Draft // the caller must close it
 	LogEnd  record.Revision // the source's last revision so far
 	Resumed bool            // an earlier attempt has retired the source, and Made has that attempt's moment
+
+	// OldNodes are the source's nodes whose release neither waits in the destination nor sets its data aside.
+	OldNodes []string
 
 	o         Options
 	old       *backup.Retirer
@@ -59,6 +64,9 @@ func Begin(ctx context.Context, o Options) (*Replacement, error) {
 	if r.LogEnd, err = r.old.Check(ctx); err != nil {
 		return nil, err
 	}
+	if r.OldNodes, err = oldNodes(ctx, registry.New(o.Restore.Source, o.ClusterID)); err != nil {
+		return nil, err
+	}
 	if r.Draft, r.Made, err = restore.Make(ctx, o.Restore); err != nil {
 		return nil, err
 	}
@@ -66,6 +74,21 @@ func Begin(ctx context.Context, o Options) (*Replacement, error) {
 		r.successor = registry.Move{To: o.Into.Store.String(), Restore: describe(r.Made, o.Restore.Jump)}
 	}
 	return r, nil
+}
+
+// oldNodes skips damaged registrations, which must not stop a recovery.
+func oldNodes(ctx context.Context, reg *registry.Registry) (ids []string, err error) {
+	var nodes []registry.Node
+	err = retry.Request(ctx, func() (err error) {
+		nodes, _, err = reg.NewNodeList().Refresh(ctx)
+		return err
+	})
+	for _, n := range nodes {
+		if n.Protocol < protocol.V6 {
+			ids = append(ids, n.NodeID)
+		}
+	}
+	return ids, err
 }
 
 func describe(made restore.Result, jumps bool) registry.Restore {
@@ -136,20 +159,30 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 	}
 	switch {
 	case errors.Is(err, newbucket.ErrNotEmpty):
-		return fmt.Errorf("the old cluster has ended: restore into another empty prefix without --retire-source, because %w", err)
+		return fmt.Errorf("the old cluster has ended, but %w. Remove what is in the way and run this again, "+
+			"or restore into another empty prefix without --retire-source", err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", backup.ErrUnfinished, err)
 	}
 	return nil
 }
 
-// reserve prepares the destination while the old cluster still runs, so that whatever is in the way shows then.
-func (r *Replacement) reserve(ctx context.Context, keys newbucket.Keys) error {
-	// From here on the old cluster's processes wait in the destination. One that has restarted there earlier has registered.
+// Announce makes the old cluster's processes wait in the destination, should they start there before Finish has filled it.
+// It changes nothing in the source.
+func (r *Replacement) Announce(ctx context.Context) error {
+	if r.Resumed {
+		return nil
+	}
 	if err := r.replaced.Store(ctx, r.o.Into.Store); err != nil {
 		return err
 	}
-	if _, err := r.o.Into.CheckEmpty(ctx); err != nil {
+	_, err := r.o.Into.CheckEmpty(ctx) // a process that has started there earlier has registered
+	return err
+}
+
+// reserve prepares the destination while the old cluster still runs, so that whatever is in the way shows then.
+func (r *Replacement) reserve(ctx context.Context, keys newbucket.Keys) error {
+	if err := r.Announce(ctx); err != nil {
 		return err
 	}
 	// This attempt's keyring keeps a later attempt without the master key from writing an unencrypted snapshot.

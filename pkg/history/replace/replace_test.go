@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/history/replace"
@@ -340,4 +341,21 @@ func TestInitLeavesAnInterruptedRestoreAlone(t *testing.T) {
 		testutil.Contains(t, "init", fmt.Sprint(err), "run that restore again")
 		testutil.Must(t, w.restore())
 	})
+}
+
+func TestOldNodesAreNamed(t *testing.T) {
+	w := newWorld(t)
+	for id, version := range map[string]protocol.Version{"old": protocol.V5, "new": protocol.V6} {
+		doc := fmt.Appendf(nil, `{"cluster_id": %q, "node_id": %q, "incarnation": "i", "start_counter": 1, "version": "v", "start_id": "s", "seq": 1, "write_id": "w",
+			"client_urls": ["https://a:1"], "peer_urls": ["https://a:2"], "protocol": {"seq": 1, "version": %d}}`, clusterID, id, version)
+		w.Put(registry.NodeKey(id), doc)
+	}
+	r, err := replace.Begin(t.Context(), replace.Options{
+		Restore:   restore.Options{Source: w.Store, Target: w.target, Dir: t.TempDir()},
+		ClusterID: clusterID, Into: newbucket.Bucket{Store: w.into}, Progress: newbucket.Quiet{},
+	})
+	testutil.Must(t, err)
+	defer r.Draft.Close()
+	testutil.Equal(t, "is old named", slices.Contains(r.OldNodes, "old"), true)
+	testutil.Equal(t, "is new named", slices.Contains(r.OldNodes, "new"), false)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -67,6 +68,14 @@ func (s *requestStream) RecvMsg(any) error {
 	return nil
 }
 
+// silentStream is a stream on which no request comes.
+type silentStream struct{ requestStream }
+
+func (s *silentStream) RecvMsg(any) error {
+	<-s.ctx.Done()
+	return s.ctx.Err()
+}
+
 // etcd's client loses the cause of a refusal that overtakes its request.
 func TestRefusedStreamAwaitsItsRequest(t *testing.T) {
 	inBubble(t, watch.Options{}, func(b *bubble) {
@@ -77,6 +86,11 @@ func TestRefusedStreamAwaitsItsRequest(t *testing.T) {
 		g := &requestStream{ctx: b.withToken("unknown")}
 		if err := service.Streams[0].Handler(nil, g); err == nil || g.read != 1 {
 			t.Errorf("got %v after %d requests, want a refusal after one", err, g.read)
+		}
+		ctx, end := context.WithTimeout(g.ctx, time.Second)
+		defer end()
+		if err := service.Streams[0].Handler(nil, &silentStream{requestStream{ctx: ctx}}); err == nil || ctx.Err() != nil {
+			t.Errorf("a client that sends nothing got %v, and its context has %v; want a refusal in time", err, ctx.Err())
 		}
 	})
 }

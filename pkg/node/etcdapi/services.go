@@ -177,8 +177,7 @@ func stream(name string, who rule, client bool, serve func(*Server, grpc.ServerS
 		to.Streams = append(to.Streams, grpc.StreamDesc{StreamName: name, ServerStreams: true, ClientStreams: client, Handler: func(_ any, g grpc.ServerStream) error {
 			ctx, err := s.admit(g.Context(), who)
 			if err != nil && client {
-				// etcd's client reports io.EOF instead of the cause if the stream ends before it has sent its first request.
-				_ = g.RecvMsg(new(emptypb.Empty))
+				awaitFirstRequest(g)
 			}
 			if err != nil {
 				return err
@@ -195,3 +194,21 @@ type admittedStream struct {
 }
 
 func (s *admittedStream) Context() context.Context { return s.ctx }
+
+// firstRequestWithin bounds awaitFirstRequest. A client that sends nothing must learn of its refusal too, and must not
+// delay the node's stop.
+const firstRequestWithin = 250 * time.Millisecond
+
+// awaitFirstRequest delays a refusal. etcd's client reports io.EOF instead of the cause if the stream ends before that
+// client has sent its first request.
+func awaitFirstRequest(g grpc.ServerStream) {
+	arrived := make(chan struct{})
+	go func() { // ends with the stream
+		defer close(arrived)
+		_ = g.RecvMsg(new(emptypb.Empty))
+	}()
+	select {
+	case <-arrived:
+	case <-time.After(firstRequestWithin):
+	}
+}

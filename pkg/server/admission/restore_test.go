@@ -3,6 +3,8 @@ package admission
 import (
 	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -17,20 +19,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-func TestSucceed(t *testing.T) {
-	want := map[successionFacts]succession{
-		{bucket.Empty, false, true, false}:  awaitRestore,
-		{bucket.Empty, false, false, true}:  awaitRestore,
-		{bucket.Empty, true, true, false}:   awaitRestore,
-		{bucket.Empty, true, false, true}:   awaitRestore,
-		{bucket.Seeded, true, false, true}:  replaceDisk,
-		{bucket.Cluster, true, false, true}: replaceDisk,
-	}
+func TestReplaces(t *testing.T) {
+	retired := &bucket.Predecessor{HistoryID: "old", Retired: true}
 	for kind := range bucket.CutoverTarget + 1 {
-		for _, retired := range []bool{false, true} {
-			for _, disk := range [][2]bool{{false, false}, {true, false}, {false, true}} {
-				if f := (successionFacts{kind, retired, disk[0], disk[1]}); succeed(f) != want[f] {
-					t.Errorf("%+v: got %d, want %d", f, succeed(f), want[f])
+		for _, old := range []*bucket.Predecessor{nil, {HistoryID: "old"}, {Retired: true}, retired} {
+			for _, history := range []string{"old", "other"} {
+				want := (kind == bucket.Seeded || kind == bucket.Cluster) && old == retired && history == "old"
+				if replaces(kind, old, history) != want {
+					t.Errorf("a bucket of kind %v after %+v, a disk of the %s history: want %t", kind, old, history, want)
 				}
 			}
 		}
@@ -81,7 +77,10 @@ func TestOnlyThePredecessorsDiskIsReplaced(t *testing.T) {
 	announce := func(p bucket.Predecessor) { testutil.Must(t, p.Store(ctx, store)) }
 
 	announce(bucket.Predecessor{HistoryID: "old"})
-	expect("before the snapshot", "waits", "admitted", "admitted", "waits")
+	expect("before the snapshot", "waits", "waits", "waits", "waits")
+	damaged := diskOf(t, "old")
+	testutil.Must(t, os.WriteFile(filepath.Join(damaged, "netsy.db"), make([]byte, 8192), 0o600))
+	testutil.Equal(t, "a damaged disk, before the snapshot", verdict(damaged), "waits")
 	_, err := store.Put(ctx, objectlog.SnapshotKey(5), []byte("x"), objectstore.Always())
 	testutil.Must(t, err)
 	expect("after a restore that has retired nothing", "refused", "refused", "refused", "admitted")

@@ -19,6 +19,8 @@ type Vacancy struct {
 	Waiting []string // the registered nodes, if none of them has a history
 	Copy    *Copy    // nil unless it is known to be a copy
 	Below   []string // some prefixes directly below an Unused one that hold clusters
+
+	Replaces string // the bucket whose cluster an unfinished restore into this one is to replace
 }
 
 // Copy describes a bucket that holds a copy of another one.
@@ -32,6 +34,11 @@ func (c *Collector) vacancy(ctx context.Context, asked []Asked) (v Vacancy) {
 	v.Filled = state.FirstChunk() == "" && state.Has(objectlog.SnapshotPrefix) && state.Err() == nil
 	kind := state.Kind()
 	v.Unused = kind == bucket.Empty && !state.InUse() && state.Err() == nil
+	if kind == bucket.Empty {
+		if old := state.Predecessor(); old != nil {
+			v.Replaces = old.Bucket
+		}
+	}
 	if v.Unused {
 		v.Below = clustersBelow(ctx, c.o.Store)
 	}

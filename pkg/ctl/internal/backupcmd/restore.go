@@ -44,9 +44,9 @@ func Restore() *command.Spec {
 		Description: `Writes one snapshot into an empty bucket or prefix, where you can then start a new cluster. The source is
 only read and its cluster can keep running, but the two clusters must never serve the same clients.
 
-To replace the cluster, first put the new bucket into the machines' settings, and add --retire-source. That
-ends the old cluster for good, and leaves its history readable. The nodes exit, set their data aside as
-they restart, and serve the restored state. If the command is interrupted, run it again.
+To replace the cluster, run this with --prepare, put the new bucket into the machines' settings, and run it
+with --retire-source. That ends the old cluster for good, and leaves its history readable. The nodes exit, set
+their data aside as they restart, and serve the restored state. If the command is interrupted, run it again.
 
 The result ends before the first record written after the given time. Timestamps come from the Primaries'
 clocks; the command warns if they disagree with the object store's clock. Writes not yet in the bucket
@@ -68,6 +68,7 @@ A copy in a second bucket is restored to its end by default. You can also pass a
 			&cli.StringFlag{Name: "at", Usage: "the last `MOMENT` to keep: " + replay.MomentForms},
 		}, intoFlags(), JumpFlags(), []cli.Flag{
 			AuthFlag(),
+			&cli.BoolFlag{Name: "prepare", Usage: "try --retire-source without retiring, and make nodes that restart in the new bucket wait for it"},
 			&cli.BoolFlag{Name: "retire-source", Usage: "stop the source's cluster for good, before the new one can serve"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 		}),
@@ -99,6 +100,7 @@ type restoreJob struct {
 
 	// confirm asks whether to retire the source. It is nil if the source stays.
 	confirm func(notice ...string) error
+	prepare bool // stop before the question, and only announce the restore in the destination
 }
 
 // destination is the bucket or file that receives the snapshot. In a dry run, neither is set.
@@ -131,7 +133,8 @@ type RestoreResult struct {
 	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the revision at which the new cluster continues; zero if revisions don't jump
 	Warnings []string        `json:"warnings,omitempty"`
 
-	SourceRetired bool `json:"source_retired,omitempty"`
+	SourceRetired bool     `json:"source_retired,omitempty"`
+	OldNodes      []string `json:"old_nodes,omitempty"` // the source's nodes that don't come back by themselves
 
 	Settings  []string `json:"settings,omitempty"`  // the recorded settings that the new cluster inherits
 	Encrypted string   `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
@@ -159,12 +162,9 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if r.auth, err = ChosenAuth(c); err != nil {
 		return nil, err
 	}
-	if c.Bool("retire-source") && c.String("out") != "" {
-		return nil, command.WrongUse("--retire-source needs a bucket for the new cluster: give --into instead of --out")
-	}
-	if c.Bool("retire-source") && c.Bool("dry-run") {
-		return nil, command.WrongUse("--dry-run can't try --retire-source: leave out either. " +
-			"Without --yes, --retire-source tests both buckets and shows its plan before it asks")
+	replaces, err := replacesSource(c)
+	if err != nil {
+		return nil, err
 	}
 	source, _ := c.Target.Settings() // OpenBucket reports an error below
 	if r.into, err = restoreInto(c, source); err != nil {
@@ -175,7 +175,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	r.source, r.clusterID, r.jump.Past.InFile = b.Store, b.ClusterID, b.IsFile()
-	if c.Bool("retire-source") {
+	if r.prepare = c.Bool("prepare"); replaces {
 		r.confirm = func(notice ...string) error { return c.Confirm(b.ClusterID, notice...) }
 	}
 	past.WarnIfUnproven(c, r.source)
@@ -245,6 +245,10 @@ func openDestination(c *command.Call, flag string, source *config.Cluster) (p de
 	}
 	if source != nil && inside(settings.Storage, source.Storage) {
 		return p, command.WrongUse("%s is inside the cluster's own bucket and prefix, %s: choose a destination outside it", settings.Storage.URL(), source.Storage.URL())
+	}
+	if source != nil && settings.Storage.Endpoint == source.Storage.Endpoint && settings.Storage.URL() == source.Storage.URL() {
+		return p, command.WrongUse("%s is both the source and the destination: name the old bucket with --bucket, and an empty one as the destination",
+			source.Storage.URL())
 	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), c.ToFill())
 	selects := []string{"--config", names.Config}
@@ -329,11 +333,14 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	case !result.file:
 		result.Settings = paths
 	}
-	if result.Into = r.into.String(); result.Into != "" {
+	switch result.Into = r.into.String(); {
+	case r.prepare:
+		result.Result = prepared
+	case result.Into != "":
 		result.Result, result.Key = "restored", made.Key
 	}
 	r.into.readBack = snapshot.CompareBytes // the source stays, and the elector decodes the result
-	result.SourceRetired = r.confirm != nil
+	result.SourceRetired, result.OldNodes = r.confirm != nil && !r.prepare, built.oldNodes
 	return result, built.put()
 }
 
@@ -342,6 +349,8 @@ type builtSnapshot struct {
 	restore.Result
 	draft *snapshot.Draft // the caller must close it
 	put   func() error    // completes the restore
+
+	oldNodes []string // see replace.Replacement
 }
 
 func (r *restoreJob) build(ctx context.Context, o restore.Options) (builtSnapshot, error) {
@@ -353,7 +362,7 @@ func (r *restoreJob) build(ctx context.Context, o restore.Options) (builtSnapsho
 	}
 	r.Step("reading %s", r.source)
 	d, made, err := restore.Make(ctx, o)
-	return builtSnapshot{made, d, func() error { return r.into.put(ctx, d, r.Progress) }}, err
+	return builtSnapshot{Result: made, draft: d, put: func() error { return r.into.put(ctx, d, r.Progress) }}, err
 }
 
 // String returns the destination's name, or "" in a dry run.
@@ -463,9 +472,16 @@ func (r *RestoreResult) Table(w io.Writer) {
 		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see "+
 			advice.Netsyctl("config", "show").String())
 	}
-	if r.SourceRetired {
+	switch {
+	case r.Result == prepared && len(r.OldNodes) > 0:
+		table.Row(w, "next", "run this with --retire-source instead of --prepare. "+stepsForOldNodes(r.OldNodes))
+	case r.Result == prepared:
+		table.Row(w, "next", "put the new bucket into the machines' settings, and run this with --retire-source instead of --prepare")
+	case r.SourceRetired && len(r.OldNodes) > 0:
+		table.Row(w, "next", nextStep(r.Key, r.file, r.Encrypted != "")+": "+strings.Join(r.OldNodes, ", ")+" won't do that unaided")
+	case r.SourceRetired:
 		table.Row(w, "next", "nodes that restart on the new bucket set their old data aside by themselves, as replaced-* in their data directories")
-	} else if r.Key != "" {
+	case r.Key != "":
 		table.Row(w, "next", nextStep(r.Key, r.file, r.Encrypted != ""))
 	}
 	table.Rows(w, "warning", r.Warnings)

@@ -22,6 +22,12 @@ func TestRetireSource(t *testing.T) {
 
 	l.Fails("give --into", "restore", "--at", good, "--out", filepath.Join(dir, "file"), "--retire-source")
 	l.Fails("leave out either", "restore", append(restore, "--dry-run")...)
+	l.Fails("with one, and then with the other", "restore", append(restore, "--prepare")...)
+	l.Says(l.Run("restore", "--at", good, "--into", filepath.Join(dir, "new"), "--prepare"), "prepared", "put the new bucket into the machines' settings")
+	_, err := ctltest.Run(t, "status", "--bucket", filepath.Join(dir, "new"))
+	ctltest.WantExit(t, "the new bucket's status", err, ctltest.ExitFailed, "has begun, and has not ended")
+	_, err = ctltest.Run(t, "restore", "--bucket", filepath.Join(dir, "new"), "--at", good, "--into", filepath.Join(dir, "new"), "--retire-source")
+	ctltest.WantExit(t, "with the new bucket as the source", err, ctltest.ExitInconclusive, "both the source and the destination")
 	_, asked, err := l.Try("restore", restore...)
 	ctltest.WantExit(t, "without an answer", err, ctltest.ExitFailed, "not confirmed")
 	l.Says(asked, "will stop for good", "1 later revision", "Type the cluster's name")

@@ -90,7 +90,9 @@ func writePair(c *command.Call, p *identity.KeyPair, dir, base string, out Writt
 		table.Row(w, "valid until", table.Time(out.NotAfter))
 		if out.CA != "" {
 			table.Row(w, "kube-apiserver", text.Command("--etcd-cafile="+out.CA, "--etcd-certfile="+out.Cert, "--etcd-keyfile="+out.Key))
-			table.Row(w, "etcdctl", text.Command("--cacert="+out.CA, "--cert="+out.Cert, "--key="+out.Key))
+			// Variables, because etcdctl refuses a flag whose variable is set, as these are in the shell of netsyctl setup.
+			table.Row(w, "etcdctl", fmt.Sprintf("ETCDCTL_CACERT=%s ETCDCTL_CERT=%s ETCDCTL_KEY=%s",
+				text.Command(out.CA), text.Command(out.Cert), text.Command(out.Key)))
 		}
 	}), nil
 }

@@ -74,7 +74,7 @@ func TestIssuePrintsClientFlags(t *testing.T) {
 		out := ctltest.MustRun(t, "cert", role, "--ca-dir", "my ca", "a")
 		for _, flags := range []string{
 			"'--etcd-cafile=my ca/ca.crt' --etcd-certfile=certs/ROLE-a.crt --etcd-keyfile=certs/ROLE-a.key\n",
-			"'--cacert=my ca/ca.crt' --cert=certs/ROLE-a.crt --key=certs/ROLE-a.key\n",
+			"ETCDCTL_CACERT='my ca/ca.crt' ETCDCTL_CERT=certs/ROLE-a.crt ETCDCTL_KEY=certs/ROLE-a.key\n",
 		} {
 			if strings.Contains(out, strings.ReplaceAll(flags, "ROLE", role)) != isClient {
 				t.Errorf("cert %s: want flags %q: %v, got\n%s", role, flags, isClient, out)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/ctl/internal/command"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -109,7 +110,8 @@ func readCA(c *command.Call, role identity.Role) (*identity.CA, error) {
 		return ca, nil // a user's certificate doesn't contain a cluster id
 	}
 	if ca.ClusterID = cmp.Or(c.String("cluster-id"), ca.ClusterID); ca.ClusterID == "" {
-		return nil, command.WrongUse("the CA %q names no cluster: give the cluster_id of the cluster file with --cluster-id", ca.Certificate.Subject)
+		return nil, command.WrongUse("the CA %q names no cluster: give the cluster_id of the cluster file with --cluster-id, "+
+			"or --cluster-id %s for a cluster without that file, as from netsyctl setup", ca.Certificate.Subject, config.DefaultClusterID)
 	}
 	return ca, nil
 }

@@ -98,6 +98,9 @@ func folderFromFlags(c *command.Call) (f *folder, err error) {
 			return nil, command.WrongUse("--%s %w", flag, err)
 		}
 	}
+	if err := config.CheckListenURLs(f.listenURLs); err != nil {
+		return nil, command.WrongUse("the nodes would refuse --listen-client-urls: %w", err)
+	}
 	for _, v := range f.machineVariables() {
 		if text.Printable(v.value) != v.value || strings.ContainsAny(v.value, `\'"`) {
 			return nil, command.WrongUse("%s can't be %q: systemd would misread its quotes, backslashes or control characters", v.name, v.value)
