@@ -114,7 +114,7 @@ func undoNamespaceAt(t *testing.T, from source) {
 	outputHas(t, netsy.Ctl("get", "--at", good, "/registry/secrets/shop/db"), "(encrypted)")
 	outputHas(t, netsy.Ctl("get", "--at", good, "/registry/test.netsy.dev/lamps/shop/desk"), string(before["lamps/desk"]), `"watts": 7`, "shopkeeper")
 	outputHas(t, netsy.Ctl("diff", "--since", good, "--namespace", "shop"), "deployments", "lamps.test.netsy.dev")
-	outputHas(t, netsy.Ctl("du", "--limit", "5"), "clusterroles")
+	outputHas(t, netsy.Ctl("du", "--details", "--limit", "5"), "clusterroles")
 	outputHas(t, netsy.Ctl(undo...), "node port 30080 now belongs to", `volume "disk-1" was deleted`, "a Pod that its controller replaces")
 
 	c.awaitPods(t, "shop", 2)
