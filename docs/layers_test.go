@@ -55,7 +55,7 @@ func TestLayers(t *testing.T) {
 
 // drawnLayers returns the directories of each layer, highest layer first. A directory includes its subpackages.
 func drawnLayers(t *testing.T) (layers [][]string) {
-	page, err := os.ReadFile("architecture.md")
+	page, err := os.ReadFile("internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}

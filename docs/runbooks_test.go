@@ -15,9 +15,10 @@ import (
 var destructive = regexp.MustCompile(`\b(p?kill|killall) +-|systemctl +kill|\brm +-|\b(shred|mkfs|wipefs|truncate|dd)\b +\S|` +
 	`\b(s3|storage) +(rm|rb|mv)\b|\bmv +/srv/|--delete\b|accept-data-loss.*--yes|--yes.*accept-data-loss|etcdctl\b.* del `)
 
-// Runbooks also must not write to the reader's data, or overwrite a file as a demonstration.
+// Runbooks also must not write to the reader's data, or overwrite a file as a demonstration. These are
+// pages and folders.
 var (
-	runbooks = []string{"troubleshooting.md", "restore.md", "lost-disks.md", "lost-bucket.md", "something-is-lost.md", "tls.md", "health.md", "disk-space.md", "compactor.md", "replace-machine.md", "failure-scenarios.md"}
+	runbooks = []string{"recover", "internals", "reference/alerts.md", "secure/own-ca.md", "operate/machines.md", "operate/monitoring.md", "operate/settings.md"}
 	meddling = regexp.MustCompile(`\b(p?kill|killall|rm)\b|etcdctl\b.* (put|txn) |> */etc/|\bcp +\S*client\S*\.key +\S*node`)
 )
 
@@ -25,13 +26,16 @@ var (
 // steps.
 var scripted = regexp.MustCompile(`^\w+\(\) *[{(]|\b(until|while) .*; *do\b|\bsleep \d|\|\| *(true|echo)\b|--retry\b`)
 
+// pause is the one wait that a person must keep too, on the way back to etcd.
+const pause = "sleep 5    # the previous node must deregister"
+
 func TestPagesAreSafeToPaste(t *testing.T) {
 	checked := 0
 	walk(t, os.DirFS("."), func(file, text string) {
 		if path.Ext(file) != ".md" {
 			return
 		}
-		runbook, inCommands := slices.Contains(runbooks, path.Base(file)), false
+		runbook, inCommands := slices.Contains(runbooks, file) || slices.Contains(runbooks, path.Dir(file)), false
 		section := ""
 		for i, line := range strings.Split(text, "\n") {
 			if title, ok := strings.CutPrefix(line, "## "); ok {
@@ -45,13 +49,14 @@ func TestPagesAreSafeToPaste(t *testing.T) {
 				continue
 			}
 			checked++
-			if path.Dir(file) == "guides" && scripted.MatchString(line) {
+			if scripted.MatchString(line) && line != pause {
 				t.Errorf("%s:%d is a part of a script, not a command to type: %s", file, i+1, line)
 			}
-			if file == "guides/one-command.md" && section == "Try it locally" {
+			if file == "start/quick-start.md" && section == "Try it locally" {
 				continue
 			}
-			if destructive.MatchString(line) || runbook && meddling.MatchString(line) {
+			installs := file == "secure/own-ca.md" && section == "Install"
+			if destructive.MatchString(line) || runbook && !installs && meddling.MatchString(line) {
 				t.Errorf("%s:%d is not safe to paste: %s", file, i+1, line)
 			}
 		}

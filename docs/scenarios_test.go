@@ -41,7 +41,7 @@ func rows(t *testing.T, page string) (out [][]string) {
 }
 
 const (
-	scenarios = "failure-scenarios.md"
+	scenarios = "internals/failure-scenarios.md"
 
 	quorumColumns = 6
 )
@@ -92,7 +92,7 @@ func TestSuitesNameTests(t *testing.T) {
 // Every scenario and guarantee names tests, and each of them exists in the stated directory.
 func TestRowsNameTests(t *testing.T) {
 	have := declaredTests(t)
-	for _, row := range append(rows(t, scenarios), rows(t, "guarantees.md")...) {
+	for _, row := range append(rows(t, scenarios), rows(t, "internals/promises.md")...) {
 		if len(row) == quorumColumns {
 			continue
 		}

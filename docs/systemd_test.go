@@ -10,7 +10,7 @@ import (
 // A target hides its units' failures, so a rolling restart would go on to the next machine.
 func TestRestartsNameTheNode(t *testing.T) {
 	const restart = "systemctl restart netsy.target"
-	for _, pattern := range []string{"*.md", "guides/*.md"} {
+	for _, pattern := range []string{"*.md", "*/*.md"} {
 		names, _ := filepath.Glob(pattern)
 		for _, name := range names {
 			content, err := os.ReadFile(name)

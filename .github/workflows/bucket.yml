@@ -1,4 +1,4 @@
-# Runs make test-bucket on the repository's own bucket. See docs/buckets.md#test-your-bucket for the secrets.
+# Runs make test-bucket on the repository's own bucket. See docs/install/bucket.md#test-your-bucket for the secrets.
 name: bucket
 
 on:

@@ -45,7 +45,7 @@ port is then 8082.
 With --follow-etcd it keeps a continuous backup of an etcd, which it only reads, in a bucket
 or prefix that is empty at first. A remote one needs a master key, or --allow-unencrypted.
 It then makes a pass every five minutes, unless --interval is set, and its health port
-has a status page. See docs/guides/follow-etcd.md.
+has a status page. See docs/from-etcd/follow.md.
 
    netsy-compactor --bucket s3://my-bucket/etcd --encryption-key master.key --follow-etcd http://127.0.0.1:2379
 

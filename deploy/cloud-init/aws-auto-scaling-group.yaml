@@ -1,7 +1,7 @@
 #cloud-config
 # User data of an AWS launch template, for an auto-scaling group of Netsy nodes: min = max = desired = 3, with a subnet
-# in each of three zones. docs/vms.md explains it. Replace my-*, eu-central-1, and the group's name netsy-prod.
-# The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/iam.md), ssm:GetParameter on
+# in each of three zones. docs/operate/machines.md#scaling-groups explains it. Replace my-*, eu-central-1, and the group's name netsy-prod.
+# The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/install/bucket.md#permissions), ssm:GetParameter on
 # the master key, and autoscaling:CompleteLifecycleAction and RecordLifecycleActionHeartbeat on the group.
 # Open TCP ports 2381 and 8443 among the machines.
 #

@@ -1,7 +1,7 @@
 #cloud-config
 # The metadata "user-data" of a GCP instance template, for a regional managed instance group of Netsy nodes: size 3, one
-# in each of three zones. docs/vms.md explains it. Replace my-*, europe-west3, and the group's name netsy-prod.
-# The image needs cloud-init (Ubuntu's have it) and gcloud. The service account needs the bucket (docs/iam.md) and
+# in each of three zones. docs/operate/machines.md#scaling-groups explains it. Replace my-*, europe-west3, and the group's name netsy-prod.
+# The image needs cloud-init (Ubuntu's have it) and gcloud. The service account needs the bucket (docs/install/bucket.md#permissions) and
 # roles/secretmanager.secretAccessor on the master key, and the template the scope cloud-platform. Open TCP ports 2381
 # and 8443 among the machines.
 #

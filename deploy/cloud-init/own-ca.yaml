@@ -7,7 +7,7 @@
 # and renew the certificates before they expire. The certificate needs the usages serverAuth and clientAuth, the DNS name
 # and IP address that clients dial, and one URI SAN: netsy://prod/peer/{node_id}, or for an elector
 # netsy://prod/elector/{node_id}. The node restarts every 5 seconds until the files exist, and reloads them
-# when they change. Replace {{ ... }} per machine. See docs/vms.md.
+# when they change. Replace {{ ... }} per machine. See docs/operate/machines.md#scaling-groups.
 write_files:
   - path: /etc/netsy/cluster.jsonc
     permissions: "0644"

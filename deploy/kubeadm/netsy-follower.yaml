@@ -1,4 +1,4 @@
-# A static pod that copies kubeadm's stacked etcd into a bucket: see docs/guides/follow-etcd.md.
+# A static pod that copies kubeadm's stacked etcd into a bucket: see docs/from-etcd/kubeadm.md#follow-etcd.
 # Set the image and the bucket, and save it in /etc/kubernetes/manifests on each control plane.
 apiVersion: v1
 kind: Pod

@@ -2,7 +2,7 @@
 // process's own environment variables and flags.
 //
 // Every setting is an entry in a table (fields.go, settings.go) with its default, limits and description. Parsing,
-// validation, command-line flags, docs/configuration.md and `netsyctl config explain` are all derived from these
+// validation, command-line flags, docs/reference/configuration.md and `netsyctl config explain` are all derived from these
 // tables. Validation doesn't stop at the first error, but reports all errors together as Problems.
 package config
 

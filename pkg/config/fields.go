@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// Cluster is the content of the cluster file. Its fields are documented in docs/configuration.md.
+// Cluster is the content of the cluster file. Its fields are documented in docs/reference/configuration.md.
 type Cluster struct {
 	ClusterID           string
 	Storage             Storage
@@ -109,7 +109,7 @@ var fields = []field{
 		"Take S3's credentials from this profile of AWS's shared files, so that two buckets can have different ones. By default they come from the environment."),
 
 	optional("heartbeat_interval", func(c *Cluster) *time.Duration { return &c.HeartbeatInterval }, 500*time.Millisecond, duration(50*time.Millisecond, 30*time.Second, false),
-		"How often each node reports to the elector, and the Primary to its followers.").
+		"How often each node reports to the elector, and the Primary to the replicas.").
 		usedBy(Nodes | Electors),
 
 	optional("elector.degradation_count", func(c *Cluster) *int { return &c.Elector.DegradationCount }, 2, integer(1, 100),
@@ -126,7 +126,7 @@ var fields = []field{
 		"How many other voters must store a write before it is acknowledged: -1 for a majority, 0 to wait for object storage instead.").
 		usedBy(Nodes),
 	optional("replication.degradation_count", func(c *Cluster) *int { return &c.Replication.DegradationCount }, 2, integer(1, 100),
-		"Missed acknowledgements after which the Primary stops counting on a follower.").
+		"Missed acknowledgements after which the Primary stops counting on a replica.").
 		usedBy(Nodes),
 	optional("replication.quorum_timeout", func(c *Cluster) *time.Duration { return &c.Replication.QuorumTimeout }, time.Second, duration(10*time.Millisecond, time.Minute, false),
 		"How long writes wait for other voters before they go to object storage instead.").

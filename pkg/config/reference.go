@@ -9,10 +9,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/text"
 )
 
-// Reference returns docs/configuration.md.
+// Reference returns docs/reference/configuration.md.
 func Reference() string {
 	var b strings.Builder
-	b.WriteString(referenceHead)
+	b.WriteString(code(referenceHead))
 	writeFields(&b, "")
 	for _, name := range namesIn("") {
 		if about := sections[name]; about != "" {
@@ -20,49 +20,55 @@ func Reference() string {
 			writeFields(&b, name+".")
 		}
 	}
-	b.WriteString(settingsHead)
+	b.WriteString(code(settingsHead))
 	writeSettings(&b)
-	b.WriteString(settingsTail)
+	b.WriteString(code(settingsTail))
 	return b.String()
 }
+
+// code turns each ´ into a backquote, which a raw string can't hold.
+func code(text string) string { return strings.ReplaceAll(text, "´", "`") }
 
 const referenceHead = `# Configuration
 
 <!-- Written from the tables in pkg/config by its test: go test ./pkg/config -update -->
 
-With [--bucket](guides/one-command.md) no other setting is required. A node's own settings are [flags or environment variables](#environment-variables-and-flags).
-Those of the whole cluster are [recorded in its bucket](guides/settings.md). They come from ` + "`netsyctl config set`" + `, or from [a file](#the-cluster-file) that is the same on every machine, and needs only the fields that you change:
+A node needs only ´--bucket´. This page lists the other settings, and [Change settings](../operate/settings.md) has the
+steps. ´netsy-node --validate´ checks a node's settings, and ´netsy-node --check´ also tries its bucket and ports.
 
-` + "```sh" + `
-echo '{"compaction_retention": "1h", "quota_mb": 8192}' > cluster.jsonc
-export NETSY_BUCKET=s3://my-bucket/prod NETSY_CONFIG=cluster.jsonc
-netsy-node --validate                  # checks the settings
-netsy-node --check                     # also tries the bucket, the ports and the other processes
-netsyctl config explain replication    # shows a part of this page
-` + "```" + `
+The tables show the defaults with ´--bucket´. Those with [a cluster file instead](../secure/own-ca.md) are in parentheses.
 
-The tables show the defaults with --bucket. Those [without it](guides/own-ca.md) are in parentheses.
+## The cluster's settings
 
-## The cluster file
-
-JSON with comments and trailing commas. Durations are strings such as "500ms", "1h30m" or "30d". ` + "`netsyctl config sample`" + ` prints [a file with every default](cluster.example.jsonc).
+Set these with ´netsyctl config set´, or in the cluster file that ´NETSY_CONFIG´ names. That file is JSON with comments,
+as in [this sample](../cluster.example.jsonc). Durations are strings such as "500ms", "1h30m" or "30d".
 
 `
 
 const settingsHead = `
 ## Environment variables and flags
 
-Each variable is also a flag, which wins: ` + "`NETSY_NODE_ID` is `--node-id`" + `. An empty flag is refused, unless its help says what that means. So is an empty variable that names a bucket, a key, a file or a directory, or that restricts clients. Other empty variables count as unset. An unknown ` + "`NETSY_`" + ` variable is refused if its name is very close to a setting that is not set, because it is then probably a typo. Any other unknown variable only causes a warning.
-Spaces, quotes and a carriage return around a value are ignored. Levels, formats and other choices may be written in any case, true and false also as yes and no, or on and off. Numbers are decimal, even with leading zeros.
-
-Each program's ` + "`--help`" + ` describes its variables, as does ` + "`netsyctl config explain NAME`" + `.
+These belong to one process. Each variable is also a flag, which wins: ´NETSY_NODE_ID´ is ´--node-id´.
+´netsyctl config explain NAME´ describes each. To go without a setting, leave it out, because an empty value is usually
+refused.
 
 `
 
 const settingsTail = `
-` + "`--with-elector` (`NETSY_WITH_ELECTOR`) and `--with-compactor` (`NETSY_WITH_COMPACTOR`)" + ` run those roles inside a node. Both are on with --bucket.
-` + "`--initial-cluster-state` (`NETSY_INITIAL_CLUSTER_STATE`)" + ` says what a node or an elector does in [an empty bucket](guides/one-command.md#an-empty-prefix). ` + "`netsy-compactor`" + ` also
-has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), [`--follow-etcd`](guides/follow-etcd.md) (`NETSY_FOLLOW_ETCD`), `--follow-interval` (`NETSY_FOLLOW_INTERVAL`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
+These are further flags of the programs. ´--help´ describes them.
+
+| program | flag | variable |
+|---|---|---|
+| node | ´--with-elector´ | ´NETSY_WITH_ELECTOR´ |
+| node | ´--with-compactor´ | ´NETSY_WITH_COMPACTOR´ |
+| node, elector | ´--initial-cluster-state´ | ´NETSY_INITIAL_CLUSTER_STATE´ |
+| compactor | ´--interval´ | ´NETSY_COMPACTOR_INTERVAL´ |
+| compactor | ´--dir´ | ´NETSY_COMPACTOR_DIR´ |
+| compactor | ´--backup-only´ | ´NETSY_BACKUP_ONLY´ |
+| compactor | ´--backup-report´ | ´NETSY_BACKUP_REPORT´ |
+| compactor | ´--follow-etcd´ | ´NETSY_FOLLOW_ETCD´ |
+| compactor | ´--follow-interval´ | ´NETSY_FOLLOW_INTERVAL´ |
+| compactor | ´--once´, ´--dry-run´ |  |
 `
 
 // defaultsWithBucket describes the defaults that --bucket changes.
@@ -73,8 +79,8 @@ var defaultsWithBucket = map[string]string{
 	"storage.bucket_name":      "the URL's",
 	"storage.path_style":       "`true` with a non-Amazon endpoint",
 	"NETSY_CONFIG":             "none",
-	"NETSY_NODE_ID":            "[automatic](guides/one-command.md#defaults)",
-	"NETSY_DATA_DIR":           "[automatic](guides/one-command.md#defaults)",
+	"NETSY_NODE_ID":            "the data directory's, or the host name",
+	"NETSY_DATA_DIR":           "`/var/lib/netsy` if it is writable, else `~/.local/state/netsy`",
 	"NETSY_ADVERTISE_CLIENT":   "this machine's address",
 	"NETSY_ADVERTISE_PEER":     "this machine's address",
 	"NETSY_ADVERTISE_ELECTION": "this machine's address",

@@ -14,9 +14,9 @@ var update = flag.Bool("update", false, "rewrite the files that are generated fr
 
 func TestDocsAreCurrent(t *testing.T) {
 	for name, want := range map[string]string{
-		"../../docs/configuration.md":      Reference(),
-		"../../docs/cluster.example.jsonc": Sample(),
-		chartSchemaFile:                    chartSchema(t),
+		"../../docs/reference/configuration.md": Reference(),
+		"../../docs/cluster.example.jsonc":      Sample(),
+		chartSchemaFile:                         chartSchema(t),
 	} {
 		if *update {
 			if err := os.WriteFile(name, []byte(want), 0o644); err != nil {

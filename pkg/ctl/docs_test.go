@@ -15,10 +15,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/ctl/internal/ctltest"
 )
 
-// docsMark separates the hand-written part of docs/netsyctl.md from the part generated from the help texts.
+// docsMark separates the hand-written part of docs/reference/netsyctl.md from the part generated from the help texts.
 const docsMark = "<!-- Written from the commands' help: go test ./pkg/ctl -run TestDocsAreCurrent -update -->\n"
 
-// index generates the part of docs/netsyctl.md after docsMark. Each command has an anchor.
+// index generates the part of docs/reference/netsyctl.md after docsMark. Each command has an anchor.
 func index(commands []*command.Spec) string {
 	var b strings.Builder
 	heading := ""
@@ -48,7 +48,7 @@ func namesOf(parents []string, c *command.Spec) []string {
 }
 
 func TestDocsAreCurrent(t *testing.T) {
-	const path = "../../docs/netsyctl.md"
+	const path = "../../docs/reference/netsyctl.md"
 	got, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

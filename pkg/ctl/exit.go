@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Exit statuses, documented in docs/netsyctl.md.
+// Exit statuses, documented in docs/reference/netsyctl.md.
 const (
 	exitDone         = 0 // success, or the check passed
 	exitFailed       = 1 // the command failed, or the check found a problem

@@ -23,7 +23,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/server/sdnotify"
 )
 
-// This file runs a node as a drop-in replacement for etcd. See docs/replace-etcd.md.
+// This file runs a node as a drop-in replacement for etcd. See docs/from-etcd/drop-in.md.
 
 // CalledAsEtcd reports whether the program was started under the name etcd, through a link or as a copy.
 func CalledAsEtcd() bool { return filepath.Base(os.Args[0]) == "etcd" }

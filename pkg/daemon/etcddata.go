@@ -39,7 +39,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 		return refusal("%s holds etcd's files, which Netsy doesn't read. %s", p.DataDir, adviseImport(ctx, c, member))
 	case p.Bucket == own && !present(own) && disklog.Exists(p.DataDir):
 		return refusal("the node in %s has run with a bucket, and now none is named: set NETSY_BUCKET again. If its bucket was %s, "+
-			"create that directory, and rebuild it as in docs/guides/lost-bucket.md", p.DataDir, own)
+			"create that directory, and rebuild it as in docs/recover/lost-disks-or-bucket.md", p.DataDir, own)
 	case p.Bucket == own || !isActiveBucket(ctx, own):
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // A single node can stop while no client is connected. The service manager then listens on the client port, and starts
-// the node on the next connection. See docs/guides/sleep.md.
+// the node on the next connection. See docs/install/small-clusters.md#sleep-when-idle.
 
 // inheritedSocket returns the socket that the service manager passed to this process as described in sd_listen_fds(3),
 // or nil if there is none.

@@ -1,5 +1,5 @@
 // Package datafile reads and writes .netsy data files: the chunks and snapshots that make up the history in object
-// storage. docs/data-files.md specifies the format, and proto/netsy/datafile/v1 defines its messages.
+// storage. docs/internals/data-files.md specifies the format, and proto/netsy/datafile/v1 defines its messages.
 //
 // Readers verify the whole file and classify any damage (see [ErrCorrupt]). Files are streamed, so memory use doesn't
 // grow with their size. Only the functions for chunks hold a whole file in memory, and chunks are limited to

@@ -367,7 +367,7 @@ func TestKeyShowsOnlyItsID(t *testing.T) {
 	}
 }
 
-// TestVectors verifies the test vectors in docs/data-files.md. test/compat/datafile reads them with an independent
+// TestVectors verifies the test vectors in docs/internals/data-files.md. test/compat/datafile reads them with an independent
 // program.
 func TestVectors(t *testing.T) {
 	minimal := goldens()[0]
@@ -398,7 +398,7 @@ func TestVectors(t *testing.T) {
 			t.Errorf("%s is now written as\n%s", path, hex.Dump(v.file))
 		}
 	}
-	page, err := os.ReadFile("../../docs/data-files.md")
+	page, err := os.ReadFile("../../docs/internals/data-files.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -409,7 +409,7 @@ func TestVectors(t *testing.T) {
 		"body": cutSegments(t, plain)[1], "file": chunk,
 	} {
 		if !strings.Contains(digits, hex.EncodeToString(b)) {
-			t.Errorf("docs/data-files.md lacks the %s %x", name, b)
+			t.Errorf("docs/internals/data-files.md lacks the %s %x", name, b)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	}
 	expired := func(n registry.NodeRef) bool { return v.nodes[n.NodeID].state == nil && v.nodes[n.NodeID].expired }
 	if i := slices.IndexFunc(missing, expired); i >= 0 { // the node is running, so its disk is not lost
-		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, missing[i])
+		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/secure/own-ca.md#an-expired-certificate)", cause, missing[i])
 	}
 	if i := slices.IndexFunc(missing, l.unresolved); i >= 0 { // nothing is known about the node yet
 		return fmt.Errorf("%w; the name of %s can't be resolved, because the name server doesn't answer", cause, missing[i])

@@ -25,10 +25,10 @@ func (e Expiry) Check(now time.Time) error {
 	const layout = time.DateTime + " UTC"
 	switch {
 	case now.After(e.CA):
-		return fmt.Errorf("the CA %w at %s: make a new CA, and new certificates from it (docs/guides/tls.md#an-expired-certificate)",
+		return fmt.Errorf("the CA %w at %s: make a new CA, and new certificates from it (docs/secure/own-ca.md#an-expired-certificate)",
 			ErrExpired, e.CA.UTC().Format(layout))
 	case now.After(e.Certificate):
-		return fmt.Errorf("the %w at %s: issue a new one and replace the files, without a restart (docs/guides/tls.md#an-expired-certificate)",
+		return fmt.Errorf("the %w at %s: issue a new one and replace the files, without a restart (docs/secure/own-ca.md#an-expired-certificate)",
 			ErrExpired, e.Certificate.UTC().Format(layout))
 	}
 	return nil

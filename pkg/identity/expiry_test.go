@@ -27,7 +27,7 @@ func TestExpiry(t *testing.T) {
 			t.Helper()
 			_, atStart := Open(Options{Files: files})
 			for _, err := range []error{s.CheckExpiry(), atStart, s.verifyServer([]*x509.Certificate{pair.Certificate}, ExpectAnyNode(testCluster))} {
-				if text := fmt.Sprint(err); !strings.Contains(text, want) || !strings.Contains(text, "tls.md#") {
+				if text := fmt.Sprint(err); !strings.Contains(text, want) || !strings.Contains(text, "own-ca.md#") {
 					t.Errorf("want %q: %v", want, err)
 				}
 			}

@@ -167,7 +167,7 @@ func refuseMixed(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/grpc")
 	w.Header().Set("Grpc-Status", strconv.Itoa(int(codes.Unavailable)))
 	w.Header().Set("Grpc-Message", "netsy: gRPC and HTTP requests can't share a connection: "+
-		"give them separate backends in the proxy (docs/client-listeners.md#proxies)")
+		"give them separate backends in the proxy (docs/secure/clients.md#proxies)")
 }
 
 // give transfers ownership of a connection to the HTTP server.

@@ -9,7 +9,7 @@ type (
 	Readied   = findings.Condition
 )
 
-// The codes of /readyz, which docs/health.md explains.
+// The codes of /readyz, which docs/reference/alerts.md#readiness-codes explains.
 const (
 	CodeOK          = findings.CodeOK
 	CodeFailed      = findings.CodeFailed

@@ -64,7 +64,7 @@ func writeProbe(w http.ResponseWriter, ok bool, body any) {
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// page is the response body of /healthz and /readyz. See docs/health.md.
+// page is the response body of /healthz and /readyz. See docs/reference/alerts.md#readiness-codes.
 type page struct {
 	OK           bool            `json:"ok"` // true with status 200, false with 503
 	Code         Code            `json:"code"`

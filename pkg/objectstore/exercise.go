@@ -267,6 +267,6 @@ func (p *probe) ifRefused(d Defect, request string, err error) error {
 // defect returns an error that explains d, and what to do about it.
 func (p *probe) defect(d Defect, evidence string, args ...any) *Error {
 	found, e := &DefectError{d, fmt.Errorf(evidence, args...)}, d.Explain()
-	hint := fmt.Sprintf("%s %s, so %s; %s (docs/buckets.md#defects)", p.s, e.Does, e.Harm, e.Next)
+	hint := fmt.Sprintf("%s %s, so %s; %s (docs/internals/object-storage.md#defects)", p.s, e.Does, e.Harm, e.Next)
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: found, Hint: hint}
 }

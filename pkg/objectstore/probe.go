@@ -286,7 +286,7 @@ func (p *probe) checkListingAfterDeletes() error {
 
 // unfit returns an error that explains why the store can't hold a cluster, and what to do about it.
 func (p *probe) unfit(lack error, does string) error {
-	hint := fmt.Sprintf("%s %s, so a cluster's data would not be safe there: use a store that docs/buckets.md lists", p.s, does)
+	hint := fmt.Sprintf("%s %s, so a cluster's data would not be safe there: use a store that docs/install/bucket.md lists", p.s, does)
 	if lack == ErrNoConditionalWrites {
 		hint += ", and no proxy that drops If-None-Match and If-Match (if the bucket has versioning, try one without)"
 	}

@@ -95,7 +95,7 @@ func TestProbeFindsOut(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			mem := memstore.New(nil)
 			err := objectstore.Probe(t.Context(), fault.New(mem, c.f))
-			if !errors.Is(err, c.lack) || !errors.Is(err, objectstore.ErrPermanent) || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "docs/buckets.md") {
+			if !errors.Is(err, c.lack) || !errors.Is(err, objectstore.ErrPermanent) || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "docs/install/bucket.md") {
 				t.Fatalf("probe: %v", err)
 			}
 			empty(t, mem)

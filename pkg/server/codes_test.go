@@ -8,9 +8,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// Every readiness code is documented in docs/health.md.
+// Every readiness code is documented in docs/reference/alerts.md.
 func TestCodesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/health.md")
+	page, err := os.ReadFile("../../docs/reference/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestCodesAreDocumented(t *testing.T) {
 	}
 	for _, c := range append(codes, "pass_failed", "75", "78") {
 		if !strings.Contains(string(page), "`"+c+"`") && !strings.Contains(string(page), "| "+c+" |") {
-			t.Errorf("docs/health.md doesn't explain %s", c)
+			t.Errorf("docs/reference/alerts.md doesn't explain %s", c)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// ElectorCode is a stable identifier of an elector's state. docs/health.md lists the codes.
+// ElectorCode is a stable identifier of an elector's state. docs/reference/alerts.md#readiness-codes lists the codes.
 type ElectorCode string
 
 const (

@@ -26,7 +26,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
-// Client listeners and metrics listeners behave like etcd's. See docs/client-listeners.md.
+// Client listeners and metrics listeners behave like etcd's. See docs/secure/clients.md#listeners.
 
 // listenerSet opens a node's client listeners and metrics listeners.
 type listenerSet struct {

@@ -25,15 +25,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/migrate/follow"
 )
 
-var update = flag.Bool("update", false, "rewrite the lists of docs/metrics.md")
+var update = flag.Bool("update", false, "rewrite the lists of docs/reference/metrics.md")
 
 const (
-	metricsPage = "../../docs/metrics.md"
+	metricsPage = "../../docs/reference/metrics.md"
 	listsBegin  = "<!-- lists: written by go test ./pkg/server -update -->\n"
 	listsEnd    = "<!-- end -->\n"
 )
 
-// TestMetricsPage compares docs/metrics.md with the metrics of a compactor and two nodes, one of which is the Primary
+// TestMetricsPage compares docs/reference/metrics.md with the metrics of a compactor and two nodes, one of which is the Primary
 // and runs the leading elector.
 func TestMetricsPage(t *testing.T) {
 	w := newWorld(t)
@@ -119,8 +119,8 @@ var presentWhen = map[string]string{
 	"netsy_backup":   "Only in a process that keeps a second bucket.\n\n",
 	"netsy_elector":  "Only while the elector leads.\n\n",
 	"netsy_follower": "Only with `--follow-etcd`.\n\n",
-	"netsy_job":      "Only while the node is the Primary, for [jobs](monitoring.md#scheduled-jobs) that it doesn't run itself.\n\n",
-	"netsy_keyring":  "Only in a process with a [master key](encryption.md).\n\n",
+	"netsy_job":      "Only while the node is the Primary, for [jobs](../internals/status.md#scheduled-jobs) that it doesn't run itself.\n\n",
+	"netsy_keyring":  "Only in a process with a [master key](../secure/encryption.md).\n\n",
 	"netsy_primary":  "Only while the node is the Primary.\n\n",
 	"netsy_replica":  "Only while the node follows a Primary, or tries to.\n\n",
 	"netsy_office":   "Only in a process with an elector.\n\n",

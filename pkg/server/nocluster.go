@@ -25,7 +25,7 @@ func (o Options) mayBegin() bool {
 func (proc *process) adviseInit(err error) error {
 	first, keyFlags := AdviseKey(proc.Process)
 	create := append(advice.Netsyctl("init"), keyFlags...)
-	return fmt.Errorf("%w. If your cluster exists, check the bucket's name and prefix; if they are right, see docs/guides/lost-bucket.md. "+
+	return fmt.Errorf("%w. If your cluster exists, check the bucket's name and prefix; if they are right, see docs/recover/lost-disks-or-bucket.md. "+
 		"To replace an etcd, first follow it, import it or start the cutover. Only for a new, empty cluster, %srun this once: %s",
 		err, first, advice.Fixed(proc.ClusterFlags()...).Line(create))
 }

@@ -1,4 +1,4 @@
-// Command bench measures Netsy alongside etcd, kine and T4 in one run, and prints the tables of docs/benchmarks.md.
+// Command bench measures Netsy alongside etcd, kine and T4 in one run, and prints the tables of docs/reference/benchmarks.md.
 // README.md explains how to read them.
 //
 //	go run . -quick

@@ -48,11 +48,11 @@ func (m module) addImport(path string) {
 	m.must(os.WriteFile(filepath.Join(m.dir, filepath.Base(path)+".go"), fmt.Appendf(nil, "package main\nimport _ %q\n", path), 0o600))
 }
 
-// embedNetsy adds the program of docs/embed.md, tidies, and runs the program.
+// embedNetsy adds the program of docs/install/embed.md, tidies, and runs the program.
 func (m module) embedNetsy() {
 	root, err := filepath.Abs("../..")
 	m.must(err)
-	page, err := os.ReadFile(filepath.Join(root, "docs", "embed.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "install", "embed.md"))
 	m.must(err)
 	_, program, _ := strings.Cut(string(page), "```go\n")
 	program, _, _ = strings.Cut(program, "```")

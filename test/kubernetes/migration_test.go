@@ -23,7 +23,7 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestMigration migrates Kubernetes from etcd to Netsy, following docs/migration.md. Clients must see only an outage of
+// TestMigration migrates Kubernetes from etcd to Netsy, following docs/from-etcd/cut-over.md. Clients must see only an outage of
 // kube-apiserver.
 func TestMigration(t *testing.T) {
 	if target != harness.TargetNetsy {

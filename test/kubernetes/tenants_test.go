@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestTenants runs two kube-apiservers on three shared nodes, as users set up by docs/users.md. They use the same
+// TestTenants runs two kube-apiservers on three shared nodes, as users set up by docs/secure/users.md. They use the same
 // object names concurrently, and must stay isolated after a failover, a kill of all processes, and a restore into a new
 // cluster.
 func TestTenants(t *testing.T) {
@@ -91,16 +91,16 @@ func shareStore(t *testing.T, names ...string) *shared {
 	return s
 }
 
-// setUp runs the commands of docs/users.md: its first ones once, and for each tenant those that follow the empty line.
+// setUp runs the commands of docs/secure/users.md: its first ones once, and for each tenant those that follow the empty line.
 func (s *shared) setUp(t *testing.T, names []string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/users.md")
+	page, err := os.ReadFile("../../docs/secure/users.md")
 	check(t, err)
 	_, text, _ := strings.Cut(string(page), "\n```sh\n")
 	text, _, _ = strings.Cut(text, "\n```")
 	once, each, ok := strings.Cut(text, "\n\n")
 	if !ok || !strings.Contains(each, "tenant-a") {
-		t.Fatalf("docs/users.md doesn't begin with commands for everybody and for tenant-a, but with:\n%s", text)
+		t.Fatalf("docs/secure/users.md doesn't begin with commands for everybody and for tenant-a, but with:\n%s", text)
 	}
 	script := once
 	for _, name := range names {
@@ -116,7 +116,7 @@ func (s *shared) setUp(t *testing.T, names []string) {
 		"ETCDCTL_DIAL_TIMEOUT=1m", "ETCDCTL_COMMAND_TIMEOUT=1m",
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("the commands of docs/users.md: %v\n%s", err, out)
+		t.Fatalf("the commands of docs/secure/users.md: %v\n%s", err, out)
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *shared) startAPIs(t *testing.T) {
 	}
 }
 
-// restore begins a new cluster, as docs/guides/restore.md does: an empty bucket and empty data directories.
+// restore begins a new cluster, as docs/recover/restore.md does: an empty bucket and empty data directories.
 func (s *shared) restore(t *testing.T) {
 	t.Helper()
 	s.stop()

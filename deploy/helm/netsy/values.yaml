@@ -3,10 +3,10 @@
 
 # The bucket, as netsy-node --bucket takes it: s3://name/prefix?region=eu-central-1, gs://name/prefix or
 # azblob://container/prefix. Unless tls names certificates, the pods then need none: they trust each other
-# through the bucket (docs/security.md). They wait until you have created the cluster there, with netsyctl init.
+# through the bucket (docs/internals/threat-model.md). They wait until you have created the cluster there, with netsyctl init.
 bucket: ""
 
-# The fields of the cluster file (docs/configuration.md). Without bucket, cluster_id and storage are required.
+# The fields of the cluster file (docs/reference/configuration.md). Without bucket, cluster_id and storage are required.
 # Omitted fields have Netsy's defaults.
 cluster: {}
 #  cluster_id: prod
@@ -16,7 +16,7 @@ cluster: {}
 #    region: eu-central-1
 
 image:
-  # No image is published yet: build one (docs/kubernetes-deployment.md), push it where the cluster's hosts
+  # No image is published yet: build one (docs/install/helm.md), push it where the cluster's hosts
   # can pull it, and name it here.
   repository: ghcr.io/netsy-io/netsy
   tag: "" # the chart's appVersion
@@ -76,7 +76,7 @@ credentials:
   # A Secret with key.json, a Google service account's key or a workload identity configuration.
   gcsSecret: ""
 
-# Encrypts all data in the bucket with a master key of yours (docs/encryption.md). Set keySecret or kms.socket,
+# Encrypts all data in the bucket with a master key of yours (docs/secure/encryption.md). Set keySecret or kms.socket,
 # unless you have created the cluster with netsyctl init --allow-unencrypted.
 encryption:
   # A Secret whose key "master.key" is a file of netsyctl encryption generate. Pods read it when they start, so give
@@ -91,7 +91,7 @@ encryption:
     sidecar: {}
 
 # Each workload has its own service account, so that each can have its own permissions in the bucket
-# (docs/iam.md). These are the defaults for nodes.serviceAccount, electors.serviceAccount and
+# (docs/install/bucket.md#permissions). These are the defaults for nodes.serviceAccount, electors.serviceAccount and
 # compactor.serviceAccount. No token for Kubernetes' API is mounted: IRSA, EKS Pod Identity and Workload
 # Identity inject their own.
 serviceAccount:
@@ -128,7 +128,7 @@ nodes:
     limits: {memory: 2Gi}
   persistence:
     # false: an emptyDir instead of a volume claim. Each write then waits for the bucket, which is slower and
-    # costs more (docs/kubernetes-deployment.md).
+    # costs more (docs/install/helm.md).
     enabled: true
     size: 10Gi
     storageClassName: "" # the cluster's default

@@ -13,7 +13,7 @@ tests:
             exp_annotations:
               summary: 'No Netsy process is being scraped'
               description: 'Prometheus has no metrics from any Netsy process. Either all are down, or the scrape configuration is missing or wrong.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyabsent'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyabsent'
   - name: 'a process is scraped'
     interval: 1m
     input_series:
@@ -36,7 +36,7 @@ tests:
             exp_annotations:
               summary: 'Netsy target node-2 can''t be scraped'
               description: 'Netsy prod (storage/prod-netsy): node-2 has not responded on its health port for 2 minutes. The process has exited, is hung or is unreachable.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsytargetdown'
   - name: 'the Primary moves from node-1 to node-2 within a minute, and later fails permanently'
     interval: 1m
     input_series:
@@ -57,7 +57,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no Primary'
               description: 'Netsy prod (storage/prod-netsy): there has been no active Primary for a minute. Writes and linearizable reads are unavailable.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoprimary'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynoprimary'
   - name: 'all processes are down, so that nothing but up is left'
     interval: 1m
     input_series:
@@ -71,7 +71,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no Primary'
               description: 'Netsy prod (storage/prod-netsy): there has been no active Primary for a minute. Writes and linearizable reads are unavailable.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoprimary'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynoprimary'
       - eval_time: 5m
         alertname: NetsyNoElector
         exp_alerts:
@@ -79,7 +79,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no leading elector'
               description: 'Netsy prod (storage/prod-netsy): there has been no leading elector for 2 minutes. The Primary keeps serving, but will not be replaced if it fails.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynoelector'
   - name: 'one Primary'
     interval: 1m
     input_series:
@@ -104,7 +104,7 @@ tests:
             exp_annotations:
               summary: 'Two Netsy nodes claim to be the Primary'
               description: 'Netsy prod (storage/prod-netsy): 2 nodes have claimed to be the active Primary for longer than a failover takes. Only one can acknowledge writes; the other is partitioned from the cluster.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsytwoprimaries'
   - name: 'the leading elector stops, and has no successor for a while'
     interval: 1m
     input_series:
@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no leading elector'
               description: 'Netsy prod (storage/prod-netsy): there has been no leading elector for 2 minutes. The Primary keeps serving, but will not be replaced if it fails.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynoelector'
       - {eval_time: 12m, alertname: NetsyNoElector, exp_alerts: []}
   - name: 'a loss is accepted, and then another elector leads'
     interval: 1m
@@ -137,7 +137,7 @@ tests:
             exp_annotations:
               summary: 'Netsy may have lost acknowledged writes'
               description: 'Netsy prod (storage/prod-netsy): within the last hour, the cluster accepted the loss of one or more disks. Acknowledged writes stored only on those disks are lost. netsyctl status shows the affected revisions.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylossaccepted'
       - {eval_time: 66m, alertname: NetsyLossAccepted, exp_alerts: []}
   - name: 'one elector refuses, then the bucket is repaired'
     interval: 1m
@@ -154,7 +154,7 @@ tests:
             exp_annotations:
               summary: 'The bucket''s contents prevent Netsy from starting'
               description: 'Netsy prod (storage/prod-netsy): the elector can''t initialize the cluster because of the bucket''s contents. Check /readyz on the electors for the object and the next step.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyclustercannotbegin'
       - {eval_time: 9m, alertname: NetsyClusterCannotBegin, exp_alerts: []}
   - name: 'the bucket is emptied, and rebuilt'
     interval: 1m
@@ -170,7 +170,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket was emptied, rolled back or replaced'
               description: 'Netsy prod (storage/prod-netsy): the bucket conflicts with the history on 2 of the nodes, which have stopped serving. Do not wipe their disks, which hold the data. netsyctl status shows the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybucketlosthistory'
       - {eval_time: 9m, alertname: NetsyBucketLostHistory, exp_alerts: []}
   - name: 'a node restarts; another isn''t ready for a long time'
     interval: 1m
@@ -186,7 +186,7 @@ tests:
             exp_annotations:
               summary: 'Netsy node node-2 is not ready'
               description: 'Netsy prod (storage/prod-netsy): node-2 has not been able to serve reads and writes for 5 minutes. Its /readyz reports the reason.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodenotready'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynodenotready'
   - name: 'the elector loses a node'
     interval: 1m
     input_series:
@@ -202,7 +202,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy elector can''t reach a node'
               description: 'Netsy prod (storage/prod-netsy): the leading elector can''t reach 1 of the registered nodes. Unreachable nodes are deregistered after elector.deregistration_timeout.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
   - name: 'node-1 is unfit for ten minutes'
     interval: 1m
@@ -217,7 +217,7 @@ tests:
             exp_annotations:
               summary: 'A Netsy node has partially failed'
               description: 'Netsy prod (storage/prod-netsy): node-1 is excluded from voting and leading because its disk, network or bucket access performs much worse than another node''s. netsyctl status shows which.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynodeunfit'
       - {eval_time: 12m, alertname: NetsyNodeUnfit, exp_alerts: []}
   - name: 'a second process registers as node-1'
     interval: 1m
@@ -233,7 +233,7 @@ tests:
             exp_annotations:
               summary: 'Two Netsy processes are using the same node ID'
               description: 'Netsy prod (storage/prod-netsy): node-1 found another process registered with its node ID, possibly on a cloned machine. The node_displaced event in its log identifies that process.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynodedisplaced'
       - {eval_time: 25m, alertname: NetsyNodeDisplaced, exp_alerts: []}
   - name: 'one node loads for 10 minutes, another forever'
     interval: 1m
@@ -249,7 +249,7 @@ tests:
             exp_annotations:
               summary: 'Netsy node node-2 is slow to load'
               description: 'Netsy prod (storage/prod-netsy): node-2 has been catching up with the object log for 30 minutes.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeloading'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsynodeloading'
   - name: 'a tenth of the requests is not served'
     interval: 1m
     input_series:
@@ -264,7 +264,7 @@ tests:
             exp_annotations:
               summary: 'Requests to Netsy are failing'
               description: 'Netsy prod (storage/prod-netsy): 10% of client requests failed with a server error in the last 5 minutes.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyrequestsfailing'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyrequestsfailing'
   - name: 'client errors and calls between nodes are not server failures'
     interval: 1m
     input_series:

@@ -16,7 +16,7 @@ tests:
             exp_annotations:
               summary: 'Netsy''s second bucket is lagging'
               description: 'Netsy prod (storage/prod-netsy): the second bucket was last up to date 10m 12s ago. Later writes would be lost if the cluster''s bucket and nodes were destroyed.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackuplagging'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybackuplagging'
   - name: 'one of two copiers is stuck'
     interval: 1m
     input_series:
@@ -38,4 +38,4 @@ tests:
             exp_annotations:
               summary: 'Maintenance of Netsy''s second bucket is failing'
               description: 'Netsy prod (storage/prod-netsy): the copier''s "archive" stage has been failing for 2 hours. The backup is still valid, but may lack snapshots or pins, or keep growing. Check the copier''s log for the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupfailing'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybackupfailing'

@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket cannot be restored'
               description: 'Netsy prod (storage/prod-netsy): objects are missing or damaged, and the nodes have not repaired them. Preserve every node''s disk, and run netsyctl status.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybucketunrestorable'
   - name: 'The second bucket of Netsy cannot be restored'
     interval: 1m
     input_series:
@@ -29,7 +29,7 @@ tests:
             exp_annotations:
               summary: 'Netsy''s second bucket cannot be restored'
               description: 'Netsy prod (storage/prod-netsy): objects in the second bucket are missing or damaged, and copying them again has not repaired it.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybackupunrestorable'
   - name: 'The bucket of Netsy is not being checked'
     interval: 1m
     input_series:
@@ -43,7 +43,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket is not being checked'
               description: 'Netsy prod (storage/prod-netsy): bucket checks keep failing, so damage may go undetected. See the bucket_check_failed event for the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsybucketunchecked'
   - name: 'A lifecycle rule endangers the objects of Netsy'
     interval: 1m
     input_series:
@@ -58,12 +58,12 @@ tests:
             exp_annotations:
               summary: 'A lifecycle rule endangers the objects of Netsy'
               description: 'Netsy prod (storage/prod-netsy): needed objects of the first bucket will be deleted, or are archived. Run netsyctl status.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylifecyclerule'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylifecyclerule'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: second, severity: warning}
             exp_annotations:
               summary: 'A lifecycle rule endangers the objects of Netsy'
               description: 'Netsy prod (storage/prod-netsy): needed objects of the second bucket will be deleted, or are archived. Run netsyctl status.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylifecyclerule'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylifecyclerule'
   - name: 'Netsy cannot renew its credentials'
     interval: 1m
     input_series:
@@ -78,9 +78,9 @@ tests:
             exp_annotations:
               summary: 'Netsy cannot renew its credentials'
               description: 'Netsy prod (storage/prod-netsy): requests to the first bucket will fail when the credentials expire. Run netsyctl status for the process, the cause and the time left.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycredentialsnotrenewed'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycredentialsnotrenewed'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: second, severity: warning}
             exp_annotations:
               summary: 'Netsy cannot renew its credentials'
               description: 'Netsy prod (storage/prod-netsy): requests to the second bucket will fail when the credentials expire. Run netsyctl status for the process, the cause and the time left.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycredentialsnotrenewed'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycredentialsnotrenewed'

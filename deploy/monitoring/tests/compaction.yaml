@@ -24,7 +24,7 @@ tests:
             exp_annotations:
               summary: 'Netsy history is not being compacted'
               description: 'Netsy prod (storage/prod-netsy): history compaction has been blocked by watches for more than 30 minutes, or has failed more than 3 times in an hour. Disk usage on the nodes will grow until it succeeds.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyhistorynotcompacted'
   - name: 'compactions fail'
     interval: 1m
     input_series:
@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: 'Netsy history is not being compacted'
               description: 'Netsy prod (storage/prod-netsy): history compaction has been blocked by watches for more than 30 minutes, or has failed more than 3 times in an hour. Disk usage on the nodes will grow until it succeeds.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyhistorynotcompacted'
   - name: 'compactions are made'
     interval: 1m
     input_series:
@@ -58,7 +58,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy compactor is failing'
               description: 'Netsy prod (storage/prod-netsy): 3 compactor passes failed in the last hour. Check the compactor''s log for the object and the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycompactorfailing'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycompactorfailing'
   - name: 'the compactor is busy elsewhere'
     interval: 1m
     input_series:
@@ -79,7 +79,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket contains damaged objects'
               description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectsdamaged'
       - {eval_time: 15m, alertname: NetsyObjectsDamaged, exp_alerts: []}
   - name: 'a chunk is damaged'
     interval: 1m
@@ -94,7 +94,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket contains damaged objects'
               description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectsdamaged'
   - name: 'a node meets a damaged snapshot'
     interval: 1m
     input_series:
@@ -108,4 +108,4 @@ tests:
             exp_annotations:
               summary: 'The Netsy bucket contains damaged objects'
               description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectsdamaged'

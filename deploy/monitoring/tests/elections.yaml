@@ -22,7 +22,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy Primary is changing frequently'
               description: 'Netsy prod (storage/prod-netsy): the epoch changed 7 times in the last hour. Each change interrupts writes for a second or more.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfrequent'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyelectionsfrequent'
   - name: 'attempts fail, twice a second'
     interval: 1m
     input_series:
@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: 'Netsy elections are failing'
               description: 'Netsy prod (storage/prod-netsy): 600 election attempts failed in the last 5 minutes. Check the elector''s log for the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfailing'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyelectionsfailing'
   - name: 'a few fail, and one succeeds'
     interval: 1m
     input_series:

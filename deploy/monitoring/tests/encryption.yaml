@@ -22,7 +22,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has a master key but is not encrypting'
               description: 'Netsy prod (storage/prod-netsy): new files in the bucket are still unencrypted after an hour. netsyctl status shows which process lacks the key.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyencryptionpending'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyencryptionpending'
   - name: 'the keyring is deleted once, and later replaced by another'
     interval: 1m
     input_series:
@@ -37,6 +37,6 @@ tests:
             exp_annotations:
               summary: 'The Netsy keyring changed unexpectedly'
               description: 'Netsy prod (storage/prod-netsy): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Do not restart any process or wipe any node until netsyctl status reports no problems.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsykeyringchanged'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsykeyringchanged'
       - {eval_time: 90m, alertname: NetsyKeyringChanged, exp_alerts: []}
       - {eval_time: 110m, alertname: NetsyKeyringChanged, exp_alerts: *changed}

@@ -30,7 +30,7 @@ tests:
             exp_annotations:
               summary: Netsy's backup of etcd has stopped
               description: 'Netsy (netsy-follower): etcd contradicts the bucket, probably because it was restored. Nothing is copied until you follow it into a new prefix.'
-              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupstopped
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyetcdbackupstopped
       - {eval_time: 13m, alertname: NetsyEtcdBackupLagging, exp_alerts: []}
       - eval_time: 14m
         alertname: NetsyEtcdBackupLagging
@@ -39,7 +39,7 @@ tests:
             exp_annotations:
               summary: Netsy's backup of etcd is lagging
               description: 'Netsy (netsy-follower): the bucket was last up to date 4m 4s ago. Later writes would be lost with etcd, and those that etcd compacts meanwhile become a gap in the history.'
-              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackuplagging
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyetcdbackuplagging
   - name: 'netsy_follower_damaged stays set'
     interval: 1m
     input_series:
@@ -54,7 +54,7 @@ tests:
             exp_annotations:
               summary: Netsy's backup of etcd can't be restored
               description: 'Netsy (netsy-follower): objects are missing or damaged, and the follower has not replaced them yet.'
-              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupdamaged
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyetcdbackupdamaged
   - name: 'netsy_follower_upkeep_failing stays set'
     interval: 1m
     input_series:
@@ -69,4 +69,4 @@ tests:
             exp_annotations:
               summary: The upkeep of Netsy's backup of etcd is failing
               description: 'Netsy (netsy-follower): writes are still copied, but the bucket is not checked or compacted, or has old users.'
-              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupupkeepfailing
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyetcdbackupupkeepfailing

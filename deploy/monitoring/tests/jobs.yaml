@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: 'A Netsy job has failed'
               description: 'Netsy prod (storage/prod-netsy): the last run of the compactor failed. netsyctl status shows the error.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyjobfailed'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyjobfailed'
   - name: 'the state of the copy becomes overdue'
     interval: 1m
     input_series:
@@ -29,7 +29,7 @@ tests:
             exp_annotations:
               summary: 'A Netsy job is overdue'
               description: 'Netsy prod (storage/prod-netsy): the copy has missed its schedule, or has never run. Check its timer, CronJob or service, and its log.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyjoboverdue'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyjoboverdue'
   - name: 'the state of the compactor becomes never_ran'
     interval: 1m
     input_series:
@@ -43,4 +43,4 @@ tests:
             exp_annotations:
               summary: 'A Netsy job is overdue'
               description: 'Netsy prod (storage/prod-netsy): the compactor has missed its schedule, or has never run. Check its timer, CronJob or service, and its log.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyjoboverdue'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyjoboverdue'

@@ -16,7 +16,7 @@ tests:
             exp_annotations:
               summary: 'Watches on Netsy node node-2 are lagging'
               description: 'Netsy prod (storage/prod-netsy): 3 watches on node-2 have been lagging for 15 minutes. Their clients are reading too slowly, or the node is overloaded.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyslowwatchers'
   - name: 'watches wait until a stalled client is gone; others wait for a slow one'
     interval: 1m
     input_series:
@@ -31,7 +31,7 @@ tests:
             exp_annotations:
               summary: 'Watches on Netsy node node-2 wait for memory'
               description: 'Netsy prod (storage/prod-netsy): a watch on node-2 has waited 2m 0s for memory that slow clients hold, and gets no events meanwhile.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywatcheswaiting'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsywatcheswaiting'
   - name: 'SQLite can''t be written'
     interval: 1m
     input_series:
@@ -46,7 +46,7 @@ tests:
             exp_annotations:
               summary: 'The local store on Netsy node node-2 is failing'
               description: 'Netsy prod (storage/prod-netsy): node-2 could not write to its SQLite file. Its disk is full or failing.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylocalstoreerrors'
       - {eval_time: 20m, alertname: NetsyLocalStoreErrors, exp_alerts: []}
   - name: 'old records can''t be removed; one failure doesn''t alert'
     interval: 1m
@@ -61,7 +61,7 @@ tests:
             exp_annotations:
               summary: 'The local store on Netsy node node-1 is failing'
               description: 'Netsy prod (storage/prod-netsy): node-1 could not write to its SQLite file. Its disk is full or failing.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylocalstoreerrors'
   - name: 'every certificate lasts for more than a week'
     interval: 1m
     input_series:
@@ -83,7 +83,7 @@ tests:
             exp_annotations:
               summary: 'The certificate of Netsy instance node-3 expires within a day'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 4h 30m 0s. New TLS connections that use it will then fail.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
       - eval_time: 90m
         alertname: NetsyCertificateExpiring
         exp_alerts:
@@ -91,17 +91,17 @@ tests:
             exp_annotations:
               summary: 'The certificate of Netsy instance node-2 expires soon'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-2 expires in 2d 22h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-3}
             exp_annotations:
               summary: 'The certificate of Netsy instance node-3 expires soon'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-3}
             exp_annotations:
               summary: 'The certificate of Netsy instance node-3 expires within a day'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. New TLS connections that use it will then fail.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
   - name: 'one CA lasts for years, another for a week'
     interval: 1m
     input_series:
@@ -116,7 +116,7 @@ tests:
             exp_annotations:
               summary: 'The CA certificate on Netsy instance node-2 expires soon'
               description: 'Netsy prod (storage/prod-netsy): the last certificate in the CA file on node-2 expires in 6d 22h 30m 0s. The process will then be unable to verify any certificate.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycaexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycaexpiring'
   - name: 'files are half written for 2 minutes, and later for a long time'
     interval: 1m
     input_series:
@@ -131,7 +131,7 @@ tests:
             exp_annotations:
               summary: 'The TLS files on Netsy instance node-1 are unusable'
               description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsytlsfilesunusable'
   - name: 'a client presents another cluster''s certificate'
     interval: 1m
     input_series:
@@ -145,7 +145,7 @@ tests:
             exp_annotations:
               summary: 'Netsy instance node-1 is rejecting connections'
               description: 'Netsy prod (storage/prod-netsy): node-1 is rejecting 1.0 connections or calls per second because of failed identity checks (wrong_cluster).'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyconnectionsrefused'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyconnectionsrefused'
   - name: 'one attempt a minute'
     interval: 1m
     input_series:
@@ -165,7 +165,7 @@ tests:
             exp_annotations:
               summary: 'The data on Netsy node node-1 may be incorrect'
               description: 'Netsy prod (storage/prod-netsy): the data on node-1 differs from another node''s, and has not been confirmed against the bucket. Preserve all data directories.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycopiesdiffer'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycopiesdiffer'
   - name: 'a node returns with lost writes'
     interval: 1m
     input_series:
@@ -179,7 +179,7 @@ tests:
             exp_annotations:
               summary: 'Netsy node node-1 holds writes that the cluster has lost'
               description: 'Netsy prod (storage/prod-netsy): node-1 has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycommittedwriteslost'
   - name: 'only the certificate of the client listeners expires, and its renewal is unusable'
     interval: 1m
     input_series:
@@ -195,12 +195,12 @@ tests:
             exp_annotations:
               summary: 'The certificate of Netsy instance node-1 expires soon'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1, file: server.crt}
             exp_annotations:
               summary: 'The certificate of Netsy instance node-1 expires within a day'
               description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. New TLS connections that use it will then fail.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsycertificateexpiring'
       - eval_time: 90m
         alertname: NetsyTLSFilesUnusable
         exp_alerts:
@@ -208,7 +208,7 @@ tests:
             exp_annotations:
               summary: 'The TLS files on Netsy instance node-1 are unusable'
               description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsytlsfilesunusable'
   - name: 'a client of netsy node node-1 needs a new certificate'
     interval: 1m
     input_series:
@@ -227,7 +227,7 @@ tests:
             exp_annotations:
               summary: 'A client of Netsy node node-1 needs a new certificate'
               description: 'Netsy prod (storage/prod-netsy): the certificate of a client of node-1 has expired, or soon will. The client then cannot connect again.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclientcertificateexpiring'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyclientcertificateexpiring'
   - name: 'a client listener of netsy node node-1 is nearly full'
     interval: 1m
     input_series:
@@ -247,7 +247,7 @@ tests:
             exp_annotations:
               summary: 'A client listener of Netsy node node-1 is nearly full'
               description: 'Netsy prod (storage/prod-netsy): a client listener of node-1 has at least 90% of the connections that it allows. At the limit, new clients wait.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylistenernearlimit'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsylistenernearlimit'
   - name: 'a disk fills, and the size of another is unknown'
     interval: 1m
     input_series:
@@ -264,4 +264,4 @@ tests:
             exp_annotations:
               summary: 'The disk of Netsy node node-1 is filling'
               description: 'Netsy prod (storage/prod-netsy): only 10% of the disk of node-1 is free. Puts are rejected once the Primary''s disk is nearly full.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydiskfilling'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsydiskfilling'

@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               summary: 'Object storage requests from Netsy instance node-2 are failing'
               description: 'Netsy prod (storage/prod-netsy): 10% of object storage requests from node-2 are failing or have an unknown outcome.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreerrors'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectstoreerrors'
   - name: 'missing objects and lost races are not failures'
     interval: 1m
     input_series:
@@ -46,7 +46,7 @@ tests:
             exp_annotations:
               summary: 'Netsy requests to object storage are slow'
               description: 'Netsy prod (storage/prod-netsy): p90 latency of put operations is 3.686s.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreslow'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectstoreslow'
   - name: 'listings may be slow'
     interval: 1m
     input_series:

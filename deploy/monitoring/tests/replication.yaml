@@ -18,7 +18,7 @@ tests:
             exp_annotations:
               summary: 'A Netsy node is not following the Primary'
               description: 'Netsy prod (storage/prod-netsy): the Primary has fewer healthy followers (1) than there are other registered nodes.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyfollowermissing'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyfollowermissing'
   - name: 'a node alone has no followers'
     interval: 1m
     input_series:
@@ -41,7 +41,7 @@ tests:
             exp_annotations:
               summary: 'Netsy node node-3 is lagging'
               description: 'Netsy prod (storage/prod-netsy): node-3 is 15k revisions behind the Primary. Its serializable reads and watches lag by the same amount.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreplicationlag'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyreplicationlag'
   - name: 'a follower becomes slow'
     interval: 1m
     input_series:
@@ -56,4 +56,4 @@ tests:
             exp_annotations:
               summary: 'A Netsy follower is slow to acknowledge writes'
               description: 'Netsy prod (storage/prod-netsy): the time since the slowest follower''s last acknowledgement averaged 1.4s over 5 minutes. If it exceeds replication.quorum_timeout, writes fall back to object storage. (Raise this threshold if heartbeat_interval is above 1 s.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyreceiptsold'

@@ -16,7 +16,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsysnapshottooold'
   - name: 'no compactor is scraped, and the snapshot gets old: a million revisions are passed after a day and a half'
     interval: 10m
     input_series:
@@ -32,7 +32,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsysnapshottooold'
   - name: 'an old snapshot, and little since'
     interval: 10m
     input_series:
@@ -54,4 +54,4 @@ tests:
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsysnapshottooold'

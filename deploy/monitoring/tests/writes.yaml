@@ -18,7 +18,7 @@ tests:
             exp_annotations:
               summary: 'Writes to Netsy are slow'
               description: 'Netsy prod (storage/prod-netsy): p99 commit latency is 2.028s.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesslow'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsywritesslow'
   - name: 'commits are quick'
     interval: 1m
     input_series:
@@ -43,7 +43,7 @@ tests:
             exp_annotations:
               summary: 'Netsy is rejecting writes'
               description: 'Netsy prod (storage/prod-netsy): the Primary is rejecting 0.3 writes per second (no_space). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsywritesrefused'
       - {eval_time: 25m, alertname: NetsyWritesRefused, exp_alerts: []}
   - name: 'the quota is reached, step by step'
     interval: 1m
@@ -62,7 +62,7 @@ tests:
             exp_annotations:
               summary: 'The Netsy database is near its quota'
               description: 'Netsy prod (storage/prod-netsy): 100% of quota_mb is in use. Puts are rejected once the quota is reached.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyquotanear'
       - {eval_time: 20m, alertname: NetsyWritesRefused, exp_alerts: []}
       - eval_time: 30m
         alertname: NetsyWritesRefused
@@ -71,7 +71,7 @@ tests:
             exp_annotations:
               summary: 'Netsy is rejecting writes'
               description: 'Netsy prod (storage/prod-netsy): the Primary is rejecting 1.0 writes per second (quota). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsywritesrefused'
   - name: 'a tenant is near its quota'
     interval: 1m
     input_series:
@@ -86,7 +86,7 @@ tests:
             exp_annotations:
               summary: 'A Netsy tenant is near its quota'
               description: 'Netsy prod (storage/prod-netsy): a role is using 90% of its quota. Puts from its users are rejected once the quota is reached. netsyctl cluster quota list names it.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsytenantquotanear'
   - name: 'there is no quota'
     interval: 1m
     input_series:
@@ -115,7 +115,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has fallen back from quorum to object storage commits'
               description: 'Netsy prod (storage/prod-netsy): all writes have committed through object storage for 10 minutes, although quorum commits were in use within the last 3 days. Too few voters are following the Primary. Writes are slower, but no data is at risk. (This is expected after setting replication.quorum to 0.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsydurabilitydegraded'
   - name: 'quorum is lost with its Primary: another begins, by object storage'
     interval: 1m
     input_series:
@@ -131,7 +131,7 @@ tests:
             exp_annotations:
               summary: 'Netsy has fallen back from quorum to object storage commits'
               description: 'Netsy prod (storage/prod-netsy): all writes have committed through object storage for 10 minutes, although quorum commits were in use within the last 3 days. Too few voters are following the Primary. Writes are slower, but no data is at risk. (This is expected after setting replication.quorum to 0.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsydurabilitydegraded'
   - name: 'quorum 0 is configured'
     interval: 1m
     input_series:
@@ -159,7 +159,7 @@ tests:
             exp_annotations:
               summary: 'Netsy quorum writes are timing out repeatedly'
               description: 'Netsy prod (storage/prod-netsy): writes fell back to object storage 14 times in 30 minutes because acknowledgements did not arrive within replication.quorum_timeout. A follower''s disk or network is slow.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyquorumfallbacks'
   - name: 'nodes come and go'
     interval: 1m
     input_series:
@@ -181,7 +181,7 @@ tests:
             exp_annotations:
               summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
               description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 57m 0s.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectlogbehind'
       - eval_time: 11m
         alertname: NetsyObjectLogBehind
         exp_alerts:
@@ -189,7 +189,7 @@ tests:
             exp_annotations:
               summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
               description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 56m 0s.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectlogbehind'
       - eval_time: 14m
         alertname: NetsyObjectLogBehind
         exp_alerts:
@@ -197,9 +197,9 @@ tests:
             exp_annotations:
               summary: 'Netsy uploads to object storage are delayed'
               description: 'Netsy prod (storage/prod-netsy): the oldest write not yet in the object log is 9m 0s old. It is stored only on the disks of a majority of nodes. (Raise this threshold if replication.chunk_buffer.threshold_age_minutes is above 4.)'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectlogbehind'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
               description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 53m 0s.'
-              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#netsyobjectlogbehind'

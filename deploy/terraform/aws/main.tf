@@ -1,4 +1,4 @@
-# A Netsy cluster in an AWS auto-scaling group. docs/guides/aws.md explains how to use it.
+# A Netsy cluster in an AWS auto-scaling group. docs/install/aws.md explains how to use it.
 # The module reads ../../iam and ../../cloud-init, so keep it inside the deploy directory.
 
 terraform {

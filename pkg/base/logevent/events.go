@@ -1,6 +1,6 @@
 // Package logevent defines the event names for programs that process Netsy's logs. Every line at info level or above
 // has an "event" field with one of these names. Names are stable, but messages may change. Tests ensure that all
-// packages use these constants, and that docs/logs.md matches their comments.
+// packages use these constants, and that docs/reference/events.md matches their comments.
 package logevent
 
 // A node's state.

@@ -15,10 +15,10 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the lists of docs/logs.md")
+var update = flag.Bool("update", false, "rewrite the lists of docs/reference/events.md")
 
 const (
-	page       = "../../../docs/logs.md"
+	page       = "../../../docs/reference/events.md"
 	listsBegin = "<!-- lists: written by go test ./pkg/base/logevent -update -->\n"
 	listsEnd   = "<!-- end -->\n"
 )
@@ -62,7 +62,7 @@ func declared(t *testing.T) (groups []group) {
 	return groups
 }
 
-// TestPage compares docs/logs.md with the constants. The page only names the routine events,
+// TestPage compares docs/reference/events.md with the constants. The page only names the routine events,
 // because their messages say as much as their comments.
 func TestPage(t *testing.T) {
 	notable := notableEvents(t)

@@ -47,7 +47,7 @@ func TestText(t *testing.T) {
 		"netsy://prod/user/alice@example.com at https://node-1:2378",
 		"serviceAccount:netsy@p.iam.gserviceaccount.com lacks storage.objects.get",
 		"arn:aws:sts::123456789012:assumed-role/ops/alice@example.com is not authorized",
-		"takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/iam.md)",
+		"takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/install/bucket.md#permissions)",
 		"sha256 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 of chunks/0000000000000000009.netsy",
 		`the file has no block "PRIVATE KEY": is it the certificate that belongs to it?`,
 	} {

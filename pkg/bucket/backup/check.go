@@ -70,7 +70,7 @@ func (c *Copier) listProbes(ctx context.Context, after string) (names []string, 
 }
 
 func (c *Copier) unfit(lack error) error {
-	return fmt.Errorf("%s can't hold a copy: %w; use a store that docs/buckets.md lists", c.o.Copy, lack)
+	return fmt.Errorf("%s can't hold a copy: %w; use a store that docs/install/bucket.md lists", c.o.Copy, lack)
 }
 
 func (c *Copier) newChecker() *scrub.Checker {

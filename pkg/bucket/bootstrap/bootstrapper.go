@@ -111,7 +111,7 @@ func (s *Bootstrapper) create(ctx context.Context, cutover registry.Cutover) (re
 	}
 	if from == Nothing && s.o.NeedsHistory { // after MayCreate, whose error names a node that still has the data
 		return registry.Cluster{}, refuse(ErrEmpty, registry.ClusterKey, "check the bucket's name and prefix; if they are right, "+
-			"the bucket was emptied: see docs/guides/lost-bucket.md")
+			"the bucket was emptied: see docs/recover/lost-disks-or-bucket.md")
 	}
 	b.Quorum, b.Trust = s.o.Quorum, s.o.Trust
 	c, err := s.o.Registry.CreateCluster(ctx, b)

@@ -40,7 +40,7 @@ var (
 	ErrUnsupported = errors.New(Key + " needs a newer version of Netsy")
 )
 
-// Document is one version of the keyring, as specified in docs/data-files.md. A parsed Document must not be modified.
+// Document is one version of the keyring, as specified in docs/internals/data-files.md. A parsed Document must not be modified.
 type Document struct {
 	Format int    `json:"format"`
 	ID     string `json:"id"`  // random; the same in all versions

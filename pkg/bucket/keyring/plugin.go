@@ -43,7 +43,7 @@ func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 	}
 	if secret, err = p.client.Decrypt(ctx, text); errors.Is(err, kms.ErrRefused) {
 		return nil, advice.Errorf("%w: the plugin has the key %q, and %w; if the key's version was changed in the plugin, "+
-			"set the old version again until %s has added the new one (docs/encryption.md)",
+			"set the old version again until %s has added the new one (docs/secure/encryption.md)",
 			ErrWrongKey, own, err, advice.Netsyctl("encryption", "add"))
 	}
 	return secret, err

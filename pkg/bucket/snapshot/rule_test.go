@@ -168,7 +168,7 @@ func (h *history) gone(rev record.Revision, sub int32, key string) bool {
 	return true
 }
 
-// wantPurged computes P as docs/data-files.md specifies it.
+// wantPurged computes P as docs/internals/data-files.md specifies it.
 func wantPurged(base, compaction, last record.Revision) record.Revision {
 	p := min(compaction-1, last-1)
 	if p < base {

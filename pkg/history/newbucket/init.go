@@ -55,7 +55,7 @@ func Init(ctx context.Context, st objectstore.Store, master keyring.Master, secr
 // if they can't be reached from here.
 func presumeLive(_ context.Context, st objectstore.Store, _ string) (name, address string, err error) {
 	return "", "", fmt.Errorf("%s: %w: a cluster's processes have registered there. If the bucket was emptied, "+
-		"see docs/guides/lost-bucket.md; for a new cluster, name another prefix", st, ErrNotEmpty)
+		"see docs/recover/lost-disks-or-bucket.md; for a new cluster, name another prefix", st, ErrNotEmpty)
 }
 
 func emptyHistory() (*snapshot.Draft, error) {

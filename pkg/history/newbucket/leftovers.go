@@ -46,7 +46,7 @@ func (b Bucket) staleClaims(ctx context.Context, leftovers []string) (claims []s
 			return nil, err
 		} else if name != "" {
 			return nil, fmt.Errorf("%s: %w: %s uses it, and answers at %s: stop that process first; "+
-				"or, to keep the data of running nodes, rebuild the bucket (docs/guides/lost-bucket.md)", b.Store, ErrNotEmpty, name, address)
+				"or, to keep the data of running nodes, rebuild the bucket (docs/recover/lost-disks-or-bucket.md)", b.Store, ErrNotEmpty, name, address)
 		}
 	}
 	return claims, nil

@@ -61,7 +61,7 @@ func (p *script) seal(epoch record.Epoch) {
 }
 
 // snapshotOf returns the records of a snapshot at end that is reduced up to purged. It implements the rule in
-// docs/data-files.md independently of the code under test.
+// docs/internals/data-files.md independently of the code under test.
 func snapshotOf(recs []record.Record, purged, end record.Revision) (out []record.Record) {
 	for i, r := range recs {
 		if r.Revision > end {

@@ -1,5 +1,5 @@
 // Package limit defines how much one request may write, read and return, and how records count towards those limits. A
-// request that exceeds a limit is refused before anything has changed. docs/etcd-compatibility.md documents the limits
+// request that exceeds a limit is refused before anything has changed. docs/internals/etcd-api.md documents the limits
 // for users.
 package limit
 

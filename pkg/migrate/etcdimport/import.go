@@ -231,10 +231,10 @@ func (im *Import) Draft(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Pla
 	return result, d, nil
 }
 
-// warnings describes how this import differs from the etcd source, beyond the general differences in docs/migration.md.
+// warnings describes how this import differs from the etcd source, beyond the general differences in pkg/etcdsnap/DESIGN.md.
 func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.Auth {
-		w = append(w, "etcd's users and roles are enforced here too: each client certificate, such as kube-apiserver's, needs a user with a role (docs/users.md#on-the-client-port)")
+		w = append(w, "etcd's users and roles are enforced here too: each client certificate, such as kube-apiserver's, needs a user with a role (docs/secure/users.md#on-the-client-port)")
 	}
 	if s.KeysWithoutLease > 0 {
 		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are imported without one and never expire", s.KeysWithoutLease))

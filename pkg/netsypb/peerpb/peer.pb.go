@@ -1731,7 +1731,7 @@ func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
 
 type Readiness struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                  // one of the codes in docs/health.md
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                  // one of the codes in docs/reference/alerts.md#readiness-codes
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                              // human-readable; empty if the node is ready
 	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                            // human-readable warning from a node that is ready
 	WarningCode   string                 `protobuf:"bytes,4,opt,name=warning_code,json=warningCode,proto3" json:"warning_code,omitempty"` // the machine-readable code for warning

@@ -37,11 +37,11 @@ func (c *cluster) asUser(t *testing.T, name string) *tls.Config {
 // no role.
 var may = map[string][2]bool{"keys": {true, false}, "all": {true, true}, "root": {false, false}, "own": {false, false}}
 
-// TestAccess checks the table in docs/users.md by calling every RPC as each kind of caller, with Auth on and off.
+// TestAccess checks the table in docs/internals/etcd-api.md by calling every RPC as each kind of caller, with Auth on and off.
 func TestAccess(t *testing.T) {
 	type row struct{ client, joe, eve bool }
 	table := map[string]row{}
-	for _, cells := range tableOf(t, "../../../docs/users.md", "access", 3) {
+	for _, cells := range tableOf(t, "../../../docs/internals/etcd-api.md", "access", 3) {
 		users, ok := may[cells[2]]
 		if _, twice := table[cells[0]]; !ok || twice || cells[1] != "yes" && cells[1] != "no" {
 			t.Fatalf("row %q", cells)

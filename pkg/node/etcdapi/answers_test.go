@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
-// TestResponses checks the statements about responses in docs/etcd-compatibility.md.
+// TestResponses checks the statements about responses in docs/internals/etcd-api.md.
 func TestResponses(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "client")
 	kv, leases := pb.NewKVClient(conn), pb.NewLeaseClient(conn)

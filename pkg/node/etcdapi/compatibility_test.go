@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node/etcdapi"
 )
 
-const compatibilityPage = "../../../docs/etcd-compatibility.md"
+const compatibilityPage = "../../../docs/reference/compatibility.md"
 
 // answers maps the terms in the table to the expected status codes.
 var answers = map[string]codes.Code{"served": codes.OK, "Unimplemented": codes.Unimplemented}

@@ -69,7 +69,7 @@ func (c *cluster) ask(t *testing.T, cl *http.Client, method, path string) (int, 
 	return resp.StatusCode, fields
 }
 
-// TestHTTP checks the statements about HTTP on the client port in docs/etcd-compatibility.md.
+// TestHTTP checks the statements about HTTP on the client port in docs/internals/etcd-api.md.
 func TestHTTP(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	for protocols, cl := range map[string]*http.Client{

@@ -1,4 +1,4 @@
-// Package etcdapi serves the part of etcd's gRPC API that docs/etcd-compatibility.md
+// Package etcdapi serves the part of etcd's gRPC API that docs/reference/compatibility.md
 // lists. It validates, maps errors to etcd's own, and leaves the work to the
 // Primary (writes, proof for linearizable reads) and the local store (reads).
 package etcdapi

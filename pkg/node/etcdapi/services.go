@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node/etcdapi/lockpb"
 )
 
-// A rule returns nil if a caller may invoke an RPC. docs/users.md documents the rules.
+// A rule returns nil if a caller may invoke an RPC. docs/internals/etcd-api.md documents the rules.
 type rule func(auth.Access) error
 
 var (

@@ -21,7 +21,7 @@ const (
 
 // ErrDisputed means that copies differ, and that it is not known which one is right.
 var ErrDisputed = errors.New("this copy differs from another node's or from the bucket, and it is not known which is right: " +
-	"see docs/guides/troubleshooting.md#netsycopiesdiffer")
+	"see docs/reference/alerts.md#netsycopiesdiffer")
 
 // Vouch compares this node's copy with the peers' copies at the given position. It returns nil if the bucket may be
 // repaired from this node's copy.

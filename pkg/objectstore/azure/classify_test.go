@@ -77,7 +77,7 @@ func TestReports(t *testing.T) {
 		op     string
 		want   string
 	}{
-		{403, bloberror.AuthorizationPermissionMismatch, "put", "put of b/prod/k takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/iam.md)"},
+		{403, bloberror.AuthorizationPermissionMismatch, "put", "put of b/prod/k takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/install/bucket.md#permissions)"},
 		{403, bloberror.AuthorizationPermissionMismatch, "list", "containers/blobs/read"},
 		{403, bloberror.AuthorizationPermissionMismatch, "delete", "containers/blobs/delete"},
 		{403, bloberror.AuthenticationFailed, "get", "refused the credentials: check AZURE_STORAGE_SAS_TOKEN"},

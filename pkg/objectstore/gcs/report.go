@@ -74,7 +74,7 @@ func reportAuth(a *provider.Attempt, p provider.Report, ae *auth.Error) provider
 	return p
 }
 
-// permissions returns the IAM permissions that a request requires. See docs/iam.md and
+// permissions returns the IAM permissions that a request requires. See docs/install/bucket.md#permissions and
 // https://cloud.google.com/storage/docs/access-control/iam-json
 func permissions(r request) string {
 	switch {

@@ -49,7 +49,7 @@ func TestHints(t *testing.T) {
 		{401, "authError", "Invalid Credentials", objectstore.ErrPermanent,
 			"Google Cloud Storage refused the credentials: check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the machine or pod"},
 		{403, "forbidden", "x does not have storage.objects.create access", objectstore.ErrPermanent,
-			"access is denied: put of b/prod/k takes storage.objects.create and storage.objects.delete (docs/iam.md)"},
+			"access is denied: put of b/prod/k takes storage.objects.create and storage.objects.delete (docs/install/bucket.md#permissions)"},
 		{403, "forbidden", "x lacks storage.folders.create", objectstore.ErrPermanent,
 			"Google Cloud Storage answered put of b/prod/k: 403 forbidden: x lacks storage.folders.create"},
 		{403, "retentionPolicyNotMet", "Object is subject to bucket's retention policy", objectstore.ErrPermanent,

@@ -50,7 +50,7 @@ func (s *Store) report(r request, ans answer, err error) provider.Report {
 	case provider.Forbidden:
 		p.Advice = "ask the provider about the account"
 	case provider.Throttled:
-		p.Advice = "if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
+		p.Advice = "if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/install/bucket.md)"
 	case provider.WrongClock:
 		if at, err := http.ParseTime(header(err, "Date")); err == nil {
 			p.Ahead = time.Until(at)
@@ -106,7 +106,7 @@ func mayBeAltered(ans answer, endpoint string) bool {
 // kmsAction matches the action in AWS's message when the missing permission is on the KMS key rather than the bucket.
 var kmsAction = regexp.MustCompile(`\bkms:\w+`)
 
-// permissions returns the IAM permissions that a request requires on AWS. See docs/iam.md and
+// permissions returns the IAM permissions that a request requires on AWS. See docs/install/bucket.md#permissions and
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/using-with-s3-policy-actions.html
 func permissions(r request, kms bool) string {
 	_, match := r.cond.Match()

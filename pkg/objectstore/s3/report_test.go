@@ -68,7 +68,7 @@ func TestHints(t *testing.T) {
 		{403, "SignatureDoesNotMatch", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials; " +
 			"if they are right, a proxy has changed the request: let it pass Host, the path and all headers unchanged"},
 		{403, "InvalidAccessKeyId", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials"},
-		{403, "AccessDenied", nil, objectstore.ErrPermanent, "access is denied: put of b/prod/k takes s3:PutObject (docs/iam.md)"},
+		{403, "AccessDenied", nil, objectstore.ErrPermanent, "access is denied: put of b/prod/k takes s3:PutObject (docs/install/bucket.md#permissions)"},
 		{403, "PathStyleDomainForbidden", nil, objectstore.ErrPermanent, "the S3 server answered put of b/prod/k: 403 PathStyleDomainForbidden: in other words"},
 		{400, "ExpiredToken", nil, objectstore.ErrPermanent, "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"},
 		{403, "RequestTimeTooSkewed", ago(30 * time.Minute), objectstore.ErrUnavailable, "this machine's clock is 30 min behind the S3 server's: set it, and keep it synchronized with NTP"},
@@ -79,7 +79,7 @@ func TestHints(t *testing.T) {
 		{507, "XMinioStorageFull", nil, objectstore.ErrUnknownOutcome, "the object storage server at URL has no space left: free some"},
 		{301, "PermanentRedirect", []string{"X-Amz-Bucket-Region", "eu-west-1"}, objectstore.ErrPermanent, `bucket "b" is in region eu-west-1: set storage.region to it`},
 		{400, "AuthorizationHeaderMalformed", nil, objectstore.ErrPermanent, `bucket "b" is in another region or at another endpoint: correct storage.region or storage.endpoint`},
-		{503, "SlowDown", nil, objectstore.ErrUnavailable, "the S3 server asks for fewer requests (put of b/prod/k): if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"},
+		{503, "SlowDown", nil, objectstore.ErrUnavailable, "the S3 server asks for fewer requests (put of b/prod/k): if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/install/bucket.md)"},
 		{500, "InternalError", nil, objectstore.ErrUnknownOutcome, "the S3 server answered put of b/prod/k: 500 InternalError: in other words"},
 	} {
 		srv := answers(t, c.status, c.code, c.header...)
@@ -133,14 +133,14 @@ func TestPermission(t *testing.T) {
 		kms  bool
 		want string
 	}{
-		{request{op: "put", key: "chunks/1", cond: objectstore.IfAbsent()}, false, "put of b/prod/chunks/1 takes s3:PutObject (docs/iam.md)"},
-		{request{op: "put", key: "cluster.json", cond: match}, false, "put of b/prod/cluster.json takes s3:PutObject and s3:GetObject (docs/iam.md)"},
-		{request{op: "put", key: "chunks/1"}, true, "takes s3:PutObject; of the KMS key kms:GenerateDataKey and kms:Decrypt (docs/iam.md)"},
+		{request{op: "put", key: "chunks/1", cond: objectstore.IfAbsent()}, false, "put of b/prod/chunks/1 takes s3:PutObject (docs/install/bucket.md#permissions)"},
+		{request{op: "put", key: "cluster.json", cond: match}, false, "put of b/prod/cluster.json takes s3:PutObject and s3:GetObject (docs/install/bucket.md#permissions)"},
+		{request{op: "put", key: "chunks/1"}, true, "takes s3:PutObject; of the KMS key kms:GenerateDataKey and kms:Decrypt (docs/install/bucket.md#permissions)"},
 		{request{op: "get", key: "chunks/1"}, false, "get of b/prod/chunks/1 takes s3:GetObject, and s3:ListBucket for this key, without which"},
-		{request{op: "stat", key: "chunks/1"}, true, "; of the KMS key kms:Decrypt (docs/iam.md)"},
-		{request{op: "delete", key: "probe/x"}, true, "delete of b/prod/probe/x takes s3:DeleteObject (docs/iam.md)"},
-		{request{op: "delete", key: "probe/x", cond: match}, false, "takes s3:DeleteObject and s3:GetObject (docs/iam.md)"},
-		{request{op: "list", key: "chunks/"}, true, "list of b/prod/chunks/ takes s3:ListBucket for this prefix (docs/iam.md)"},
+		{request{op: "stat", key: "chunks/1"}, true, "; of the KMS key kms:Decrypt (docs/install/bucket.md#permissions)"},
+		{request{op: "delete", key: "probe/x"}, true, "delete of b/prod/probe/x takes s3:DeleteObject (docs/install/bucket.md#permissions)"},
+		{request{op: "delete", key: "probe/x", cond: match}, false, "takes s3:DeleteObject and s3:GetObject (docs/install/bucket.md#permissions)"},
+		{request{op: "list", key: "chunks/"}, true, "list of b/prod/chunks/ takes s3:ListBucket for this prefix (docs/install/bucket.md#permissions)"},
 	} {
 		s := &Store{cfg: Config{Bucket: "b", KMS: c.kms}, prefix: "prod/"}
 		if got := s.report(c.r, answer{403, "AccessDenied"}, nil).String(); !strings.Contains(got, c.want) {

@@ -60,7 +60,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)
 	case elsewhere(nodes, live):
 		return fmt.Errorf("%w: %s of --initial-cluster answers at %s, and %s doesn't know it. If it runs Netsy, give all members the same "+
-			"NETSY_BUCKET. If it runs etcd, import its data and stop it (docs/replace-etcd.md). If it is not a member, correct --initial-cluster",
+			"NETSY_BUCKET. If it runs etcd, import its data and stop it (docs/from-etcd/drop-in.md). If it is not a member, correct --initial-cluster",
 			ErrPeersElsewhere, live[0].Name, live[0].Address, st)
 	}
 	return nil

@@ -82,9 +82,9 @@ func TestRedactKeepsAdvice(t *testing.T) {
 		"the S3 server refused the credentials: check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
 		"no Azure credentials: set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, or give the machine or pod an identity",
 		"the shared access signature is for other IP addresses: make one that includes this machine's",
-		"access is denied: put of b/k takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/iam.md)",
+		"access is denied: put of b/k takes Microsoft.Storage/storageAccounts/blobServices/containers/blobs/write (docs/install/bucket.md#permissions)",
 		"access is denied: get of b/prod/cluster.json takes s3:GetObject, and s3:ListBucket for this key, " +
-			"without which a missing object also causes this error; of the KMS key kms:GenerateDataKey and kms:Decrypt (docs/iam.md)",
+			"without which a missing object also causes this error; of the KMS key kms:GenerateDataKey and kms:Decrypt (docs/install/bucket.md#permissions)",
 	} {
 		if text := "the Primary can't commit: object storage refuses writes since 12:00:03 UTC: " + advice; redact(text) != text {
 			t.Errorf("%s\nbecame %s", text, redact(text))

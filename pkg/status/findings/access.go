@@ -22,7 +22,7 @@ func accessFindings(s *Observation) (out []Finding) {
 	switch {
 	case s.NoKeyring:
 		return []Finding{trouble("`keyring.json` is missing from the bucket, so the nodes can't be asked.",
-			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/encryption.md#lost-keys.").
+			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/secure/encryption.md#lost-keys.").
 			blames(OnKeyring)}
 	case len(refusing) == 0:
 		return nil
@@ -44,7 +44,7 @@ func accessFindings(s *Observation) (out []Finding) {
 	}
 	return append(out, trouble(
 		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), text.IsAre(len(names))),
-		keep+"Their logs and `/readyz` name the cause: the route to the bucket, a wrong clock, or refused credentials (docs/buckets.md#credentials).").
+		keep+"Their logs and `/readyz` name the cause: the route to the bucket, a wrong clock, or refused credentials (docs/install/bucket.md#credentials).").
 		blames(OnBucket, names...))
 }
 

@@ -16,7 +16,7 @@ const expiryWarning = 14 * 24 * time.Hour
 // certificateFindings reports the certificates that have expired, and those that soon will.
 func certificateFindings(s *Observation) []Finding {
 	const (
-		renew = "Issue new certificates (`netsyctl cert --help`) and replace the files. No restart is needed, and no data is lost: see docs/guides/tls.md#renewal."
+		renew = "Issue new certificates (`netsyctl cert --help`) and replace the files. No restart is needed, and no data is lost: see docs/secure/own-ca.md#renewal."
 		broke = "no new connection can be made, so clients fail as soon as they reconnect."
 	)
 	var out []Finding
@@ -27,10 +27,10 @@ func certificateFindings(s *Observation) []Finding {
 		case c.Kind == clusterview.OfCA && left < 0: // while the CA is expired, renewing other certificates wouldn't help
 			return []Finding{trouble(fmt.Sprintf("The CA's certificate expired %s: %s", when(s, c.Expires), broke),
 				"Make a new CA (`netsyctl cert ca`) and new certificates from it, and replace the files of every process and client. "+
-					"No data is lost: see docs/guides/tls.md#an-expired-certificate.")}
+					"No data is lost: see docs/secure/own-ca.md#an-expired-certificate.")}
 		case c.Kind == clusterview.OfCA:
 			out = append(out, attention(fmt.Sprintf("The CA's certificate expires %s.", when(s, c.Expires)),
-				"Change to a new CA before then, while the cluster runs: see docs/guides/tls.md#another-ca."))
+				"Change to a new CA before then, while the cluster runs: see docs/secure/own-ca.md#another-ca."))
 		case left < 0:
 			expired = append(expired, c)
 		default:

@@ -16,7 +16,7 @@ func encryptionFindings(s *Observation) (out []Finding) {
 	}
 	for _, fault := range e.Faults {
 		out = append(out, attention(sentence("The keyring has a problem: "+fault),
-			"Keep the processes running, because they hold the keys, and copy `keyring.json` from a node's data directory to a safe place. See docs/encryption.md."))
+			"Keep the processes running, because they hold the keys, and copy `keyring.json` from a node's data directory to a safe place. See docs/secure/encryption.md."))
 	}
 	if e.State == keyring.StatePending && len(e.Waiting) > 0 {
 		out = append(out, attention(sentence("Encryption has not begun, and files are still plain: "+strings.Join(e.Waiting, "; ")),

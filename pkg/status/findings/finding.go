@@ -37,7 +37,7 @@ type Finding struct {
 	fix advice.Command // nil if no command fixes the problem
 }
 
-// Resource is the part of a machine or a cluster that a finding blames. The names are stable: docs/health.md lists them.
+// Resource is the part of a machine or a cluster that a finding blames. The names are stable: docs/internals/status.md lists them.
 type Resource string
 
 const (

@@ -101,7 +101,7 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 	case st.ReadyCode != "" && !ready(n):
 		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this persists, check its log."), true
 	case refusesPuts(n):
-		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/disk-space.md#a-full-disk."), true
+		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/recover/triage.md#a-full-disk."), true
 	case st.Copy == "different":
 		return attention(n.NodeID+" has different data from the bucket, and no node that agrees with the bucket is known.",
 			"Keep its disk, and check the bucket with `"+s.Target.Netsyctl("bucket", "verify")+"`."), true
@@ -109,13 +109,13 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 		return note(n.NodeID+" has different data from a peer. The node that differs from the bucket will load its copy again.", ""), true
 	case st.SetAside > 0:
 		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, text.Plural(st.SetAside, "committed record")),
-			"Rewrite the records that you need: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
+			"Rewrite the records that you need: see docs/recover/lost-disks-or-bucket.md#records-that-were-set-aside."), true
 	case Code(st.WarningCode) == CodeSlowUplink:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
-			"Write less, or give it more bandwidth: see docs/guides/sizing.md#network."), true
+			"Write less, or give it more bandwidth: see docs/operate/cost.md#network."), true
 	case Code(st.WarningCode) == CodeCertificate:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
-			"Correct the file, or its owner and mode. No restart is needed: see docs/guides/tls.md#renewal."), true
+			"Correct the file, or its owner and mode. No restart is needed: see docs/secure/own-ca.md#renewal."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Code is a stable identifier for a node's condition. docs/health.md lists the codes.
+// Code is a stable identifier for a node's condition. docs/reference/alerts.md#readiness-codes lists the codes.
 type Code string
 
 const (

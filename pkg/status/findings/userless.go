@@ -9,7 +9,7 @@ import (
 )
 
 // GiveAUser is the advice for a certificate without a user.
-const GiveAUser = "Add a user with the certificate's name, and grant it a role, as in docs/users.md#certificates-instead-of-passwords."
+const GiveAUser = "Add a user with the certificate's name, and grant it a role, as in docs/secure/users.md#give-each-client-a-user."
 
 // userlessFindings reports the certificates that nodes refuse because no user has their name.
 func userlessFindings(s *Observation) (out []Finding) {

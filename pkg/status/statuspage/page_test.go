@@ -98,7 +98,7 @@ func get(p *Page, method, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-// A hundred viewers cost the same as one. An open page costs the requests stated in docs/monitoring.md, and a page
+// A hundred viewers cost the same as one. An open page costs the requests stated in docs/internals/status.md, and a page
 // without viewers costs none.
 func TestCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ const usage = `Name the bucket to test, as netsy-node --bucket takes it:
 
   make test-bucket BUCKET=s3://my-bucket/scratch
 
-The credentials come from the environment. See docs/buckets.md#test-your-bucket.`
+The credentials come from the environment. See docs/install/bucket.md#test-your-bucket.`
 
 // These exceed what a run uses with a bucket that is 30 ms away. TestTrial checks that.
 const (

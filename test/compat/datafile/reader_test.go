@@ -41,10 +41,10 @@ func line(r *record.Record) string {
 	return fmt.Sprintf("%d.%d %x=%x\n", r.Revision, r.Sub, r.Key, r.Value)
 }
 
-// vector returns a named test vector from docs/data-files.md.
+// vector returns a named test vector from docs/internals/data-files.md.
 func vector(t *testing.T, name string) []byte {
 	t.Helper()
-	page, err := os.ReadFile(root + "/docs/data-files.md")
+	page, err := os.ReadFile(root + "/docs/internals/data-files.md")
 	check(t, err)
 	m := regexp.MustCompile(`(?m)^` + name + `((?: +[0-9a-f]+\n)+)`).FindSubmatch(page)
 	if m == nil {

@@ -49,7 +49,7 @@ func stateAt(t testing.TB, c *clientv3.Client, rev int64) []string {
 }
 
 // eventsFrom returns all events between two revisions. It omits previous values at the first revision, which Netsy
-// doesn't return directly after a compaction (see docs/migration.md).
+// doesn't return directly after a compaction (see pkg/etcdsnap/DESIGN.md).
 func eventsFrom(t testing.TB, c *clientv3.Client, from, to int64) (lines []string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(within(t))

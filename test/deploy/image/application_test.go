@@ -13,10 +13,10 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// firstApplication runs the container of docs/guides/first-application.md as a user other than root. It has a directory
+// firstApplication runs the container of docs/install/application.md as a user other than root. It has a directory
 // as its bucket, and no network.
 func firstApplication(t *testing.T, s *store) {
-	page, err := os.ReadFile("../../../docs/guides/first-application.md")
+	page, err := os.ReadFile("../../../docs/install/application.md")
 	check(t, err)
 	line := regexp.MustCompile("(?s)docker run (.*?)```").FindSubmatch(page)[1]
 	dir, netsyctl := t.TempDir(), tools.Path(t, "netsyctl")

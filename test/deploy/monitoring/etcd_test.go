@@ -179,14 +179,14 @@ func TestEveryEtcdAlertHasAnIncident(t *testing.T) {
 	for _, in := range incidents {
 		covered = append(covered, in.fires...)
 	}
-	page, err := os.ReadFile(root + "/docs/monitoring.md")
+	page, err := os.ReadFile(root + "/docs/operate/monitoring.md")
 	must(t, err)
 	for _, r := range readRules(t, etcdAlertsFile) {
 		if !slices.Contains(covered, r.Alert+"/"+r.Labels["severity"]) {
 			t.Errorf("no incident sets off %s (%s)", r.Alert, r.Labels["severity"])
 		}
 		if !strings.Contains(string(page), "`"+r.Alert+"`") {
-			t.Errorf("docs/monitoring.md says nothing about %s", r.Alert)
+			t.Errorf("docs/operate/monitoring.md says nothing about %s", r.Alert)
 		}
 	}
 }

@@ -18,9 +18,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/bucket/settings"
 )
 
-// scrapeSplitRoles runs Prometheus as docs/guides/split-roles.md says, with the cluster's addresses.
+// scrapeSplitRoles runs Prometheus as docs/install/split-roles.md says, with the cluster's addresses.
 func scrapeSplitRoles(t *testing.T, c *cluster.Cluster) *prom {
-	page, err := os.ReadFile(root + "/docs/guides/split-roles.md")
+	page, err := os.ReadFile(root + "/docs/install/split-roles.md")
 	must(t, err)
 	_, text, _ := strings.Cut(string(page), "```yaml file=prometheus.yml\n")
 	text, _, _ = strings.Cut(text, "```")

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestAlertList compares the list of docs/monitoring.md with the alerts.
+// TestAlertList compares the list of docs/reference/alerts.md with the alerts.
 func TestAlertList(t *testing.T) {
-	const name = root + "/docs/monitoring.md"
+	const name = root + "/docs/reference/alerts.md"
 	whole, err := os.ReadFile(name)
 	must(t, err)
 	begin, end := regexp.MustCompile(`(?m)^<!-- alerts: .*-->\n`).FindIndex(whole), strings.Index(string(whole), "<!-- end -->")
@@ -33,7 +33,7 @@ func alertList(t *testing.T) string {
 	links := map[string][]string{} // by severity
 	for _, r := range readRules(t, alertsFile) {
 		s := r.Labels["severity"]
-		links[s] = append(links[s], fmt.Sprintf("[%s](guides/troubleshooting.md#%s)", r.Alert, strings.ToLower(r.Alert)))
+		links[s] = append(links[s], fmt.Sprintf("[%s](#%s)", r.Alert, strings.ToLower(r.Alert)))
 	}
 	return fmt.Sprintf("\n- `critical`: %s\n- `warning`: %s\n\n", strings.Join(links["critical"], ", "), strings.Join(links["warning"], ", "))
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // unseen lists metrics that a short run without faults may not produce. They are checked against the generated
-// docs/metrics.md instead.
+// docs/reference/metrics.md instead.
 var unseen = map[string]bool{
 	"netsy_identity_refusals_total": true, // nobody is refused
 	"netsy_objectlog_retries_total": true, // a directory never fails
@@ -101,7 +101,7 @@ func TestLive(t *testing.T) {
 	t.Run("mutations", func(t *testing.T) { mutations(t, known, qs) })
 }
 
-// known returns the scraped metrics, plus those of docs/metrics.md and the libraries.
+// known returns the scraped metrics, plus those of docs/reference/metrics.md and the libraries.
 func (p *prom) known(t testing.TB) catalog {
 	t.Helper()
 	c := p.catalog()

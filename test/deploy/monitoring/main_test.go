@@ -21,7 +21,7 @@ const (
 
 var (
 	picture = flag.String("picture", "", "draw the dashboard into this PNG (needs chromium and npm)")
-	update  = flag.Bool("update", false, "rewrite what is generated: the list of alerts in docs/monitoring.md")
+	update  = flag.Bool("update", false, "rewrite what is generated: the list of alerts in docs/reference/alerts.md")
 )
 
 func TestMain(m *testing.M) {

@@ -26,7 +26,7 @@ import (
 // uplot draws the lines: the library that Grafana draws them with, too.
 const uplot = "uplot@1.6.32"
 
-// TestPicture draws the dashboard for docs/monitoring.md, without Grafana: it runs a cluster under load,
+// TestPicture draws the dashboard for docs/operate/monitoring.md, without Grafana: it runs a cluster under load,
 // kills its Primary in the midst and brings it back, asks Prometheus every panel's own queries, and
 // has headless Chromium show the answers where the dashboard puts them. It asserts nothing about them.
 //

@@ -116,11 +116,11 @@ func legendLabels(legend string) (names []string) {
 	return names
 }
 
-// page returns the metrics of the generated docs/metrics.md, which covers events that a short run lacks. Label values
+// page returns the metrics of the generated docs/reference/metrics.md, which covers events that a short run lacks. Label values
 // come from the help text or the label's code.
 func page(t testing.TB) catalog {
 	t.Helper()
-	b, err := os.ReadFile(root + "/docs/metrics.md")
+	b, err := os.ReadFile(root + "/docs/reference/metrics.md")
 	must(t, err)
 	row := regexp.MustCompile("(?m)^- `([a-z_]+)(?:\\{(.*)\\})?`( \\(histogram\\))?: (.*)$")
 	out := catalog{}
@@ -140,7 +140,7 @@ func page(t testing.TB) catalog {
 		}
 	}
 	if len(out) < 100 {
-		t.Fatalf("docs/metrics.md: only %d metrics understood", len(out))
+		t.Fatalf("docs/reference/metrics.md: only %d metrics understood", len(out))
 	}
 	return out
 }

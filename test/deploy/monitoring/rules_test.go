@@ -110,7 +110,7 @@ func TestEveryAlertIsTested(t *testing.T) {
 	}
 }
 
-const runbook = "https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#"
+const runbook = "https://github.com/netsy-io/netsy/blob/main/docs/reference/alerts.md#"
 
 // TestAlertForm checks that each alert has the information that an operator on call needs.
 func TestAlertForm(t *testing.T) {
@@ -130,7 +130,7 @@ func TestAlertForm(t *testing.T) {
 
 // TestRunbooks: every alert has its section in the guide.
 func TestRunbooks(t *testing.T) {
-	const guide = root + "/docs/guides/troubleshooting.md"
+	const guide = root + "/docs/reference/alerts.md"
 	b, err := os.ReadFile(guide)
 	must(t, err)
 	anchors := anchorsOf(string(b))

@@ -79,7 +79,7 @@ func TestArchive(t *testing.T) {
 		}
 	}
 	for _, f := range []string{
-		"LICENSE", "THIRD_PARTY_LICENSES", "systemd/netsy-node.service", "docs/vms.md", "docs/guides/troubleshooting.md", "docs/cluster.example.jsonc",
+		"LICENSE", "THIRD_PARTY_LICENSES", "systemd/netsy-node.service", "docs/operate/machines.md", "docs/recover/triage.md", "docs/cluster.example.jsonc",
 		"deploy/helm/netsy/Chart.yaml", "deploy/monitoring/alerts.yaml", "deploy/monitoring/dashboard.json", "deploy/iam/s3/node.json",
 		"deploy/compose/compose.yaml", "deploy/cloud-init/own-ca.yaml", "completions/netsyctl.bash",
 	} {

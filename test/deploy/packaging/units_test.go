@@ -129,8 +129,9 @@ func TestStopIsNotCutShort(t *testing.T) {
 		t.Errorf("TimeoutStopSec is %v (%v), want %v, and 30 s for the elector and the database", limit, err, own)
 	}
 	for page, want := range map[string]string{
-		"guarantees.md": fmt.Sprintf("A stopping node retries for %d s", stoptime.Trying(t)/time.Second),
-		"vms.md":        fmt.Sprintf("systemd waits %d s", seconds),
+		"start/guarantees.md":   fmt.Sprintf("A stopping node retries for %d s", stoptime.Trying(t)/time.Second),
+		"internals/promises.md": fmt.Sprintf("A stopping node retries for %d s", stoptime.Trying(t)/time.Second),
+		"operate/machines.md":   fmt.Sprintf("systemd waits %d s", seconds),
 	} {
 		if text, err := os.ReadFile("../../../docs/" + page); !strings.Contains(string(text), want) {
 			t.Errorf("docs/%s doesn't say %q (%v)", page, want, err)

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-var picture = flag.String("picture", "", "draw the picture of docs/monitoring.md into this PNG")
+var picture = flag.String("picture", "", "draw the picture of docs/operate/monitoring.md into this PNG")
 
 const customKind = "payrolls.private.example.com"
 

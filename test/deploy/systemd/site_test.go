@@ -50,7 +50,7 @@ func startS3(t *testing.T, m *machine) {
 	m.sh(t, "systemctl daemon-reload; systemctl enable --now s3")
 }
 
-// configure follows docs/guides/own-ca.md on one machine, with a local CA and a standalone elector.
+// configure follows docs/secure/own-ca.md on one machine, with a local CA and a standalone elector.
 func configure(t *testing.T, m *machine) {
 	t.Helper()
 	m.put(t, "/etc/hosts", "127.0.0.1 localhost node-1 node-1.example.com\n")

@@ -10,11 +10,12 @@ import (
 	"testing"
 )
 
-// sleeps follows docs/guides/sleep.md, with a shorter idle time. Only clients start the node.
+// sleeps follows docs/install/small-clusters.md#sleep-when-idle, with a shorter idle time. Only clients start the node.
 func sleeps(t *testing.T, m *machine) {
-	page, err := os.ReadFile("../../../docs/guides/sleep.md")
+	page, err := os.ReadFile("../../../docs/install/small-clusters.md")
 	check(t, err)
-	_, commands, _ := strings.Cut(string(page), "```sh\n")
+	_, section, _ := strings.Cut(string(page), "\n## Sleep when idle\n")
+	_, commands, _ := strings.Cut(section, "```sh\n")
 	commands, _, _ = strings.Cut(commands, "```")
 	settings := m.sh(t, "cat /etc/netsy/node.env")
 	m.sh(t, "systemctl disable --now netsy-elector; echo NETSY_WITH_ELECTOR=true >> /etc/netsy/node.env")
@@ -49,7 +50,7 @@ func sleeps(t *testing.T, m *machine) {
 	serves(t, m, "before-sleep", "7")
 }
 
-// asAdmin is docs/guides/own-ca.md's way to netsyctl on a node's machine.
+// asAdmin is docs/secure/own-ca.md's way to netsyctl on a node's machine.
 const asAdmin = "set -a; . /etc/netsy/node.env; set +a; export NETSY_CONFIG=/etc/netsy/cluster.jsonc" +
 	" NETSY_TLS_CA=/etc/netsy/tls/ca.crt NETSY_TLS_CERT=/etc/netsy/tls/node.crt NETSY_TLS_KEY=/etc/netsy/tls/node.key; "
 

@@ -34,7 +34,7 @@ var onOneMachine = strings.NewReplacer(
 // guide shows. newBucket replaces the examples' destination.
 func follow(t *testing.T, m *machine, page, heading, newBucket string) (got, shown string) {
 	t.Helper()
-	content, err := os.ReadFile("../../../docs/guides/" + page)
+	content, err := os.ReadFile("../../../docs/" + page)
 	check(t, err)
 	_, section, _ := strings.Cut(string(content), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -55,7 +55,7 @@ func follow(t *testing.T, m *machine, page, heading, newBucket string) (got, sho
 	return got, shown
 }
 
-// TestSplitRoles follows docs/guides/split-roles.md on one machine, with one environment file and
+// TestSplitRoles follows docs/install/split-roles.md on one machine, with one environment file and
 // no certificates, and then the guides that stop and start roles. test/guides/machines follows
 // them on three.
 func TestSplitRoles(t *testing.T) {
@@ -78,7 +78,7 @@ func TestSplitRoles(t *testing.T) {
 
 	const hasData = `[ "$(ETCDCTL_API=3 etcdctl get --print-value-only color)" = blue ]`
 	changeLayout := func(heading string) {
-		got, shown := follow(t, m, "split-roles.md", heading, "")
+		got, shown := follow(t, m, "install/split-roles.md", heading, "")
 		for line := range strings.Lines(shown) {
 			want, _, _ := strings.Cut(strings.Join(strings.Fields(line), " "), "…")
 			if !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
@@ -110,17 +110,17 @@ func TestSplitRoles(t *testing.T) {
 	m.sh(t, "curl -fsS http://localhost:8080/keepz; systemctl enable --now netsy-backup")
 	works("the split")
 
-	follow(t, m, "restore.md", "Back to an earlier moment", "s3://netsy/restored")
+	follow(t, m, "recover/restore.md", "Back to an earlier moment", "s3://netsy/restored")
 	works("a restore")
 
-	follow(t, m, "move-bucket.md", "Move", "s3://netsy/moved")
+	follow(t, m, "operate/move-bucket.md", "Move", "s3://netsy/moved")
 	works("a move")
 
-	follow(t, m, "upgrade.md", "Downgrade", "")
+	follow(t, m, "operate/upgrade.md", "Downgrade", "")
 	works("a downgrade")
 
 	m.sh(t, "rm -r /etc/systemd/system/netsy.target.wants") // as if a version without netsy.target had enabled the roles
-	follow(t, m, "upgrade.md", "Upgrade the nodes", "")
+	follow(t, m, "operate/upgrade.md", "Upgrade the nodes", "")
 	works("an upgrade")
 	m.sh(t, "systemctl stop netsy.target netsy-node; systemctl start netsy.target; curl -fsS http://localhost:8080/readyz")
 
@@ -132,7 +132,7 @@ func TestSplitRoles(t *testing.T) {
 		retire() { echo netsy | netsyctl encryption retire --encryption-key new.key $old; }
 		retire || { sleep 70; retire; } # the second bucket gets the new key within a minute
 		netsyctl encryption rotate`)
-	works("a new master key, as in docs/encryption.md")
+	works("a new master key, as in docs/secure/encryption.md")
 
 	changeLayout("Join the roles again")
 	m.sh(t, "systemctl restart netsy.target; ! systemctl is-active netsy-elector netsy-compactor.timer")

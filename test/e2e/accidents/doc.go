@@ -1,2 +1,2 @@
-// Package accidents causes each accident of docs/guides/something-is-lost.md, and follows the advice of netsyctl status.
+// Package accidents causes each accident of docs/recover/triage.md, and follows the advice of netsyctl status.
 package accidents

@@ -27,7 +27,7 @@ func TestKubeadmsManifest(t *testing.T) {
 	t.Parallel()
 	ctx, m, metrics := within(t), newMember(t, "cp-1", ""), testutil.FreeAddr(t)
 	patches := t.TempDir()
-	const grace = "\n  terminationGracePeriodSeconds: 120\n" // the patch in docs/guides/kubeadm.md
+	const grace = "\n  terminationGracePeriodSeconds: 120\n" // the patch in docs/install/kubeadm.md
 	must(t, os.WriteFile(patches+"/etcd.yaml", []byte("spec:"+grace), 0o600))
 	config, pki := filepath.Join(m.dir, "kubeadm.yaml"), filepath.Join(m.dir, "pki")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `

@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestEmbedPage builds the program of docs/embed.md in a module outside the checkout, and runs it.
+// TestEmbedPage builds the program of docs/install/embed.md in a module outside the checkout, and runs it.
 func TestEmbedPage(t *testing.T) {
 	t.Parallel()
 	embedPage(t)
@@ -35,7 +35,7 @@ func TestEmbedPagePlain(t *testing.T) {
 func embedPage(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	testutil.Must(t, err)
-	page, err := os.ReadFile(filepath.Join(root, "docs", "embed.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "install", "embed.md"))
 	testutil.Must(t, err)
 	_, program, _ := strings.Cut(string(page), "```go\n")
 	program, _, _ = strings.Cut(program, "```")

@@ -22,8 +22,9 @@ echo "ok: package embed is compatible with ${released::7}"
 
 # The module requires what Netsy requires, so nothing is downloaded.
 mkdir "$work/importer"
-sed -n '/^```go$/,/^```$/ {/^```/!p}' "$source/docs/embed.md" > "$work/importer/main.go"
+manual=$source/docs # the release's own, with its paths
+sed -n '/^```go$/,/^```$/ {/^```/!p}' "$manual/embed.md" > "$work/importer/main.go"
 cp go.mod go.sum "$work/importer"
 go -C "$work/importer" mod edit -module example.com/importer -require $module@v0.0.0 -replace "$module=$PWD"
 [ "$(go -C "$work/importer" run . "$work/bucket")" = world ]
-echo "ok: the program of ${released::7}'s docs/embed.md compiles and runs"
+echo "ok: the program of ${released::7}'s manual compiles and runs"

@@ -71,8 +71,8 @@ func surface(t *testing.T) names {
 	n.addCommands(t, "netsyctl", ctl.App().Commands)
 	n.addClusterFile(t)
 	// Tests in pkg/server and pkg/base/logevent ensure that these pages are complete.
-	n.addLists(t, "metric", "../../../docs/metrics.md")
-	n.addLists(t, "event", "../../../docs/logs.md")
+	n.addLists(t, "metric", "../../../docs/reference/metrics.md")
+	n.addLists(t, "event", "../../../docs/reference/events.md")
 	n.addAnswers(t, open(t, seventh, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding
 	return n
 }
@@ -138,7 +138,7 @@ func (n names) addClusterFile(t *testing.T) {
 
 var listItem = regexp.MustCompile("(?m)^- `([a-z_]+)(?:\\{([a-z_,]+)\\})?`( \\(histogram\\))?:")
 
-// routineEvents matches a list of events that docs/logs.md only names.
+// routineEvents matches a list of events that docs/reference/events.md only names.
 var routineEvents = regexp.MustCompile("(?m)^- Info: `(.*)`\\.$")
 
 // addLists adds the names in a page's lists: events, and metrics with type and labels.

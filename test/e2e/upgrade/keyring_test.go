@@ -12,7 +12,7 @@ import (
 )
 
 // TestKeyringInTheWrongBucket lets a 0.3.0 node write a keyring into an unencrypted cluster's bucket, and recovers as
-// docs/encryption.md describes.
+// pkg/bucket/keyring/DESIGN.md describes.
 func TestKeyringInTheWrongBucket(t *testing.T) {
 	t.Parallel()
 	prod, staging := newCluster(t, cluster.Nodes(1)), newCluster(t, cluster.Encrypted())

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package application runs docs/guides/first-application.md with etcd's clients for Go, Node.js and Python.
+// Package application runs docs/install/application.md with etcd's clients for Go, Node.js and Python.
 // A shell function stands in for Docker: test/deploy/image runs the page's container.
 package application
 
@@ -26,7 +26,7 @@ func TestFirstApplication(t *testing.T) {
 	}
 	modules, _, _ := strings.Cut(tools.Path(t, "proto-loader-gen-types"), "/.bin/")
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/first-application.md", Hidden: "hidden.md", Own: []string{"/var"}, Timeout: 10 * time.Minute,
+		Page: root + "/docs/install/application.md", Hidden: "hidden.md", Own: []string{"/var"}, Timeout: 10 * time.Minute,
 		Path:   guide.Programs(t, "etcdctl"),
 		Env:    []string{"ROOT=" + root, "NODE_MODULES=" + modules, "PYTHON=" + tools.Path(t, "python3@etcd3")},
 		Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),

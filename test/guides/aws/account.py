@@ -1,4 +1,4 @@
-"""Prepares the moto account for docs/guides/aws.md, and checks what the module has created in it."""
+"""Prepares the moto account for docs/install/aws.md, and checks what the module has created in it."""
 
 import base64
 import gzip

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package aws runs docs/guides/aws.md, and so the module in deploy/terraform/aws, against moto. The page's network
+// Package aws runs docs/install/aws.md, and so the module in deploy/terraform/aws, against moto. The page's network
 // namespace has only a loopback interface, so no request can reach AWS.
 package aws
 
@@ -19,7 +19,7 @@ func TestModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	guide.Run(t, guide.Options{
-		Page: filepath.Join(root, "docs/guides/aws.md"), Hidden: "hidden.md", Timeout: 25 * time.Minute,
+		Page: filepath.Join(root, "docs/install/aws.md"), Hidden: "hidden.md", Timeout: 25 * time.Minute,
 		Path:  guide.Programs(t, "tofu", "moto_server", "aws", "etcdctl"),
 		Hosts: []guide.Host{{Name: "netsy.example.com", IP: "10.0.0.11"}}, Own: []string{"/var", "/run", "/usr/local"},
 		Env: []string{

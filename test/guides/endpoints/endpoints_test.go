@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package endpoints runs docs/guides/endpoints.md with real kube-apiservers, a DNS server and HAProxy.
+// Package endpoints runs docs/secure/clients.md with real kube-apiservers, a DNS server and HAProxy.
 package endpoints
 
 import (
@@ -12,7 +12,7 @@ import (
 
 func TestEveryMachineIsReplaced(t *testing.T) {
 	t.Log(guide.Run(t, guide.Options{
-		Page: "../../../docs/guides/endpoints.md", Own: []string{"/run"}, Timeout: 20 * time.Minute,
+		Page: "../../../docs/secure/clients.md", Own: []string{"/run"}, Timeout: 20 * time.Minute,
 		Path:   guide.Programs(t, "kube-apiserver@1.34", "etcdctl", "haproxy", "dnsmasq"),
 		Before: guide.Network + "netsyctl setup --bucket ./objects --out prod", After: guide.Script(t, "after.sh"),
 	}))

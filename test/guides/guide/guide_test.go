@@ -120,9 +120,15 @@ func TestSection(t *testing.T) {
 	if got, want := Commands(t, o), "## comment\nb\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	o.Section = "D"
-	if _, err := load(o); err == nil {
-		t.Error("a missing section was accepted")
+	o.Through = "C"
+	if got, want := Commands(t, o), "## comment\nb\nc\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for _, missing := range [][2]string{{"D", ""}, {"B", "D"}, {"C", "B"}} {
+		o.Section, o.Through = missing[0], missing[1]
+		if _, err := load(o); err == nil {
+			t.Errorf("the sections %q were accepted, want an error", missing)
+		}
 	}
 }
 

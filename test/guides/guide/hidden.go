@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -17,9 +18,8 @@ func load(o Options) ([]block, error) {
 		return nil, err
 	}
 	if o.Section != "" {
-		page = slices.DeleteFunc(page, func(b block) bool { return b.section != o.Section })
-		if len(page) == 0 {
-			return nil, fmt.Errorf("%s has no blocks under the heading %q", o.Page, o.Section)
+		if page, err = between(page, o.Section, cmp.Or(o.Through, o.Section)); err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Page, err)
 		}
 	}
 	sections := map[string][]block{}
@@ -45,6 +45,20 @@ func load(o Options) ([]block, error) {
 		return nil, fmt.Errorf("%s: the page has no place for the sections %q", o.Hidden, slices.Sorted(maps.Keys(sections)))
 	}
 	return out, nil
+}
+
+// between returns the blocks of the sections from first to last.
+func between(page []block, first, last string) ([]block, error) {
+	start := slices.IndexFunc(page, func(b block) bool { return b.section == first })
+	if start < 0 {
+		return nil, fmt.Errorf("no blocks under the heading %q", first)
+	}
+	for end := len(page); end > start; end-- {
+		if page[end-1].section == last {
+			return page[start:end], nil
+		}
+	}
+	return nil, fmt.Errorf("no blocks under the heading %q after %q", last, first)
 }
 
 // readSections returns the blocks of a file by the mark that they follow.

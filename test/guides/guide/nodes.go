@@ -21,7 +21,7 @@ func NetsyHosts(others ...string) []Host {
 }
 
 // ThreeNodes is for Options.Before: three nodes on NetsyHosts, with the clients' port and the encryption of
-// docs/guides/production.md. Its folder is ./prod, ./certs stands in for a copy of prod/certs, and
+// docs/install/production.md. Its folder is ./prod, ./certs stands in for a copy of prod/certs, and
 // a directory stands in for s3://my-bucket/prod.
 const ThreeNodes = ThreeStoppedNodes + "start_nodes\n"
 

@@ -25,6 +25,8 @@ type Options struct {
 	Env  []string // added to the test's environment
 	// Section limits the run to the blocks under this "## " heading, for a page with independent procedures.
 	Section string
+	// Through extends that run to the end of this later "## " heading's section.
+	Through string
 	// Hosts each get a name and an address on the loopback interface.
 	Hosts []Host
 	// Own lists existing directories whose changes are discarded, in addition to /etc.

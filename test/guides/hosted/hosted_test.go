@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package hosted runs docs/guides/hosted-control-planes.md, and the rollback in undo.md, under real
+// Package hosted runs docs/operate/tenants.md, and the rollback in undo.md, under real
 // control planes without kubelets.
 package hosted
 
@@ -16,14 +16,14 @@ func programs(t *testing.T) []string {
 
 func TestHostedControlPlanes(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: "../../../docs/guides/hosted-control-planes.md", Path: programs(t),
+		Page: "../../../docs/operate/tenants.md", Path: programs(t),
 		Before: guide.Script(t, "tenants.sh"), Hidden: "hidden.md",
 	})
 }
 
 func TestRollBackKubernetes(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: "../../../docs/guides/undo.md", Section: "Roll back a running Kubernetes", Path: programs(t),
+		Page: "../../../docs/recover/undo.md", Section: "Roll back a running Kubernetes", Path: programs(t),
 		Before: guide.Script(t, "tenants.sh") + guide.Script(t, "rollback-before.sh"), After: guide.Script(t, "rollback-after.sh"),
 	})
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package k3s runs docs/guides/k3s.md as it is written. k3s itself isn't run: in its place are
+// Package k3s runs docs/install/k3s.md as it is written. k3s itself isn't run: in its place are
 // the library that it uses for its datastore (kine), and kube-apiserver, both unmodified.
 package k3s
 
@@ -43,7 +43,7 @@ func installation(t *testing.T, page string) string {
 func section(t *testing.T, title string, programs ...string) guide.Options {
 	t.Parallel()
 	return guide.Options{
-		Page: "../../../docs/guides/k3s.md", Section: title, Own: []string{"/var", "/run"}, Timeout: 10 * time.Minute,
+		Page: "../../../docs/install/k3s.md", Section: title, Own: []string{"/var", "/run"}, Timeout: 10 * time.Minute,
 		Path:   guide.Programs(t, append(programs, "k3s-datastore", "kube-apiserver@1.34", "kubectl@1.34")...),
 		Before: guide.Network + guide.Script(t, "before.sh"),
 	}

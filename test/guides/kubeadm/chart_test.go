@@ -15,7 +15,7 @@ import (
 // release is the commit of 0.11.0, from whose chart and programs TestChart upgrades.
 const release = "fe7f696882556fc52d35a00fa72cacc99426d125"
 
-// TestChart follows docs/kubernetes-deployment.md on three machines, with separate electors and with built-in ones.
+// TestChart follows docs/install/helm.md on three machines, with separate electors and with built-in ones.
 func TestChart(t *testing.T) {
 	testutil.Long(t)
 	needRoot(t)

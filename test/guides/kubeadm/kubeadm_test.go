@@ -1,6 +1,7 @@
 //go:build linux
 
-// Package kubeadm runs docs/guides/kubeadm.md as it is written, with Kubernetes' programs unmodified.
+// Package kubeadm runs docs/install/kubeadm.md and docs/from-etcd/kubeadm.md as they are written, with
+// Kubernetes' programs unmodified.
 //
 // The long tests use machines with kubelets and containers (onMachines), as do the chart's test and Kubernetes'
 // conformance tests. TestKubeadm is quicker: for kubeadm init and join, after.sh goes through their phases, and lets a
@@ -14,7 +15,10 @@ import (
 	"github.com/netsy-io/netsy/test/guides/guide"
 )
 
-const page = "../../../docs/guides/kubeadm.md"
+const (
+	page          = "../../../docs/install/kubeadm.md"
+	migrationPage = "../../../docs/from-etcd/kubeadm.md"
+)
 
 func TestKubeadm(t *testing.T) {
 	t.Parallel()
@@ -36,7 +40,7 @@ kubeadm() {
 func TestMove(t *testing.T) {
 	t.Parallel()
 	guide.Run(t, guide.Options{
-		Page: page, Section: "Migrate to an external cluster", Path: programs(t, "etcd"), Own: []string{"/var"},
+		Page: migrationPage, Section: "Migrate to an external cluster", Path: programs(t, "etcd"), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("cp-1=10.0.0.21"),
 		Hidden: "move-hidden.md",
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "move-before.sh"), After: guide.Script(t, "move-after.sh"), Timeout: 10 * time.Minute,

@@ -38,7 +38,7 @@ func TestStacked(t *testing.T) {
 func TestCutover(t *testing.T) {
 	testutil.Long(t)
 	guide.LogPauses(t, onMachines(t, 3, guide.Options{
-		Page: page, Section: "Migrate an existing cluster", Hidden: "cutover/hidden.md",
+		Page: migrationPage, Section: "Replace etcd in place", Hidden: "cutover/hidden.md",
 		Env:    []string{"ETCD_IMAGE=registry.example.com/netsy/etcd"},
 		Path:   programs(t, "etcd", "etcdutl", "fuser"),
 		Before: guide.Witness + guide.Script(t, "cutover/before.sh"),

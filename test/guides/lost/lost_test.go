@@ -86,7 +86,7 @@ var (
 )
 
 func TestEachRow(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/guides/something-is-lost.md")
+	page, err := os.ReadFile("../../../docs/recover/triage.md")
 	if err != nil {
 		t.Fatal(err)
 	}

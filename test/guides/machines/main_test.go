@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-const pages = "../../../docs/guides/"
+const pages = "../../../docs/"
 
 // labTools are built once for all guides, into a directory that main removes.
 var labTools = sync.OnceValues(func() (string, error) {
@@ -68,7 +68,7 @@ func world(t *testing.T, page string) guide.Options {
 			t.Fatal(err)
 		}
 	}
-	hidden := filepath.Join("hidden", page)
+	hidden := filepath.Join("hidden", filepath.Base(page))
 	if _, err := os.Stat(hidden); err != nil {
 		hidden = "" // guide.Run fails if the page needs hidden steps
 	}

@@ -24,10 +24,10 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-// allPages returns the file names of the guides.
+// allPages returns the paths of the manual's pages.
 func allPages(t *testing.T) []string {
 	t.Helper()
-	names, err := fs.Glob(os.DirFS(pages), "*.md")
+	names, err := fs.Glob(os.DirFS(pages), "*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func allPages(t *testing.T) []string {
 
 // TestEveryAlertHasASection checks that every runbook link resolves, and that no section describes a removed alert.
 func TestEveryAlertHasASection(t *testing.T) {
-	page := read(t, pages+"troubleshooting.md")
+	page := read(t, pages+"reference/alerts.md")
 	alerts := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^ *- alert: (\w+)$`).FindAllStringSubmatch(read(t, root+"deploy/monitoring/alerts.yaml"), -1) {
 		alerts[m[1]] = true
@@ -88,8 +88,9 @@ func TestQuotedErrorsExist(t *testing.T) {
 		}
 	}
 	text := source.String()
+	runbooks := read(t, pages+"recover/triage.md") + read(t, pages+"reference/alerts.md") + read(t, pages+"secure/own-ca.md")
 	found := 0
-	for _, m := range quoted.FindAllStringSubmatch(read(t, pages+"troubleshooting.md"), -1) {
+	for _, m := range quoted.FindAllStringSubmatch(runbooks, -1) {
 		found++
 		if !strings.Contains(text, m[1]) {
 			t.Errorf("nothing says %q", m[1])
@@ -98,8 +99,8 @@ func TestQuotedErrorsExist(t *testing.T) {
 	if found < 25 {
 		t.Errorf("only %d texts found", found)
 	}
-	docs := read(t, root+"docs/configuration.md")
-	for _, m := range regexp.MustCompile("`([a-z]+_[a-z_]+)`").FindAllStringSubmatch(read(t, pages+"troubleshooting.md"), -1) {
+	docs := read(t, root+"docs/reference/configuration.md")
+	for _, m := range regexp.MustCompile("`([a-z]+_[a-z_]+)`").FindAllStringSubmatch(runbooks, -1) {
 		if word := m[1]; !strings.Contains(docs, "."+word+"`") && !strings.HasPrefix(word, "netsy_") && !strings.Contains(text, `"`+word+`"`) {
 			t.Errorf("no event, code or setting is called %q", word)
 		}
@@ -108,7 +109,7 @@ func TestQuotedErrorsExist(t *testing.T) {
 
 // TestMetricsExist checks that the metrics named in the guides exist.
 func TestMetricsExist(t *testing.T) {
-	metrics := read(t, root+"docs/metrics.md")
+	metrics := read(t, root+"docs/reference/metrics.md")
 	for _, page := range allPages(t) {
 		for _, name := range regexp.MustCompile(`\bnetsy_[a-z_]+`).FindAllString(read(t, pages+page), -1) {
 			name = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count"), "_bucket")

@@ -22,7 +22,7 @@ sed -i '/^NETSY_CA_KEY_FILE=/c NETSY_CERT_FILE=/etc/netsy/tls/server.crt\nNETSY_
 `
 
 func TestUpgrade(t *testing.T) {
-	o := world(t, "upgrade.md")
+	o := world(t, "operate/upgrade.md")
 	dir, err := labTools()
 	if err != nil {
 		t.Fatal(err)

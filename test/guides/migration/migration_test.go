@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package migration runs docs/migration.md and docs/guides/follow-etcd.md as they are written, under a running Kubernetes.
+// Package migration runs docs/from-etcd/cut-over.md and docs/from-etcd/follow.md as they are written, under a running Kubernetes.
 package migration
 
 import (
@@ -19,7 +19,7 @@ var megabytes = flag.Int("megabytes", 1, "the size of the values that etcd holds
 // logs how long writes have paused, so with -v and -megabytes 100 it is the benchmark.
 func TestRoundTrip(t *testing.T) {
 	o := underKubernetes(t, "deployment,replicaset")
-	o.Page = "../../../docs/migration.md"
+	o.Page = "../../../docs/from-etcd/cut-over.md"
 	o.Hidden = "hidden.md"
 	o.Env = append(o.Env, "etcd_dir=/var/lib/etcd/default")
 	o.Before += "start_witness"
@@ -33,7 +33,7 @@ func TestFollow(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := underKubernetes(t, "deployment,replicaset,namespace,garbagecollector,serviceaccount")
-	o.Page = root + "/docs/guides/follow-etcd.md"
+	o.Page = root + "/docs/from-etcd/follow.md"
 	o.Hidden = "follow-hidden.md"
 	o.Env = append(o.Env, "REPOSITORY="+root)
 	o.Own = append(o.Own, "/var/cache")

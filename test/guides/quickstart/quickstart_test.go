@@ -1,6 +1,7 @@
 //go:build linux
 
-// Package quickstart runs the local part of docs/guides/one-command.md, and inspect.md, as they are written.
+// Package quickstart runs the README's demonstration, the local part of docs/start/quick-start.md, and
+// docs/internals/inspect.md, as they are written.
 package quickstart
 
 import (
@@ -11,20 +12,16 @@ import (
 
 const root = "../../.."
 
-// undo follows the README's example, on a directory bucket.
-const undo = `
-netsy-node --bucket ./bucket --data-dir ./data >> node.log 2>&1 &
-ready
-etcdctl put hello world
-[ "$(etcdctl del hello)" = 1 ]
-netsyctl --bucket ./bucket undo hello --yes
-[ "$(etcdctl get hello --print-value-only)" = world ]
-`
+func TestREADME(t *testing.T) {
+	guide.Run(t, guide.Options{
+		Page: root + "/README.md", Section: "Lose a disk, undo a deletion", Hidden: "readme-hidden.md", Path: guide.Programs(t, "etcdctl"),
+	})
+}
 
 func TestQuickStart(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/one-command.md", Section: "Try it locally", Hidden: "hidden.md",
-		Path: guide.Programs(t, "etcdctl"), After: undo,
+		Page: root + "/docs/start/quick-start.md", Section: "Try it locally", Hidden: "hidden.md",
+		Path: guide.Programs(t, "etcdctl"),
 	})
 }
 
@@ -38,6 +35,6 @@ etcdctl put greeting/fr bonjour
 
 func TestInspect(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/inspect.md", Path: guide.Programs(t, "etcdctl"), Before: twoWrites,
+		Page: root + "/docs/internals/inspect.md", Path: guide.Programs(t, "etcdctl"), Before: twoWrites,
 	})
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package tls runs docs/guides/tls.md as it is written, and starts Netsy with what
+// Package tls runs the sections on certificates of docs/secure/own-ca.md, and starts Netsy with what
 // cert-manager's code makes of the page's manifests. cert-manager itself, its CSI driver and
 // approver-policy are not run.
 package tls
@@ -15,7 +15,8 @@ const root = "../../.."
 
 func TestTLS(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/tls.md", Path: guide.Programs(t, "cert-manager-issue", "etcdctl"),
+		Page: root + "/docs/secure/own-ca.md", Path: guide.Programs(t, "cert-manager-issue", "etcdctl"),
+		Section: "Certificates", Through: "With cert-manager",
 		Hosts:  guide.NetsyHosts(),
 		Hidden: "hidden.md", Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),
 	})

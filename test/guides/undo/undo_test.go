@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package undo runs docs/guides/undo.md and retention.md as they are written.
+// Package undo runs docs/recover/undo.md and the first sections of docs/operate/backups.md.
 package undo
 
 import (
@@ -12,7 +12,8 @@ import (
 func TestRetention(t *testing.T) {
 	t.Parallel()
 	guide.Run(t, guide.Options{
-		Page:   "../../../docs/guides/retention.md",
+		Page:    "../../../docs/operate/backups.md",
+		Section: "Check how far back you can go", Through: "Pin a moment",
 		Hidden: "retention.md",
 		Path:   guide.Programs(t, "etcdctl"),
 		After:  `netsyctl get --at incident-4711 color | grep blue; netsyctl get --at before-upgrade color | grep red`,
@@ -22,7 +23,7 @@ func TestRetention(t *testing.T) {
 func TestUndo(t *testing.T) {
 	t.Parallel()
 	guide.Run(t, guide.Options{
-		Page:   "../../../docs/guides/undo.md",
+		Page:   "../../../docs/recover/undo.md",
 		Hidden: "hidden.md",
 		Path:   guide.Programs(t, "etcdctl"),
 		After:  `etcdctl get /registry/deployments/shop/web | grep -q helm && etcdctl --endpoints 127.0.0.1:3379 get /tenant-a/x | grep -q hello`,

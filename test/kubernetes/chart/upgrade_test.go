@@ -16,9 +16,9 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// followThePage runs the commands of docs/kubernetes-deployment.md that install the chart, upgrade it, and give it volumes.
+// followThePage runs the commands of docs/install/helm.md that install the chart, upgrade it, and give it volumes.
 func followThePage(t *testing.T, cfg *rest.Config) {
-	page, err := os.ReadFile(root + "/docs/kubernetes-deployment.md")
+	page, err := os.ReadFile(root + "/docs/install/helm.md")
 	check(t, err)
 	deploy, err := filepath.Abs(root + "/deploy")
 	check(t, err)

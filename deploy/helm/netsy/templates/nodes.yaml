@@ -2,7 +2,7 @@
 {{- $name := include "netsy.fullname" . -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
   {{- if and $.Values.nodes.persistence.enabled (not .spec.volumeClaimTemplates) -}}
-    {{- fail (printf "Kubernetes can't add volume claims to a StatefulSet. To keep its emptyDirs, set nodes.persistence.enabled=false. To switch, follow \"Disks\" in docs/kubernetes-deployment.md, which begins with: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
+    {{- fail (printf "Kubernetes can't add volume claims to a StatefulSet. To keep its emptyDirs, set nodes.persistence.enabled=false. To switch, follow \"Disks\" in docs/install/helm.md, which begins with: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
   {{- end -}}
 {{- end -}}
 {{- $needsTmp := true -}}

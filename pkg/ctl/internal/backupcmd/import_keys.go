@@ -36,7 +36,7 @@ and asks for confirmation. By default it only creates missing keys. It writes in
 It skips keys with an etcd lease, all Events, all Lease objects, and any Pod that has a controller. To
 move a Kubernetes cluster, pass --verbatim, which skips only the keys with an etcd lease. An import that
 may be such a move is refused without --verbatim or --into-running-cluster. Keys can't be renamed,
-because Kubernetes binds encrypted values to their key. See docs/guides/undo.md.
+because Kubernetes binds encrypted values to their key. See docs/recover/undo.md.
 
   netsyctl import keys nightly.db configmap/settings -n shop
   netsyctl import keys nightly.db --namespace shop --endpoints http://etcd-1:2379 --dry-run

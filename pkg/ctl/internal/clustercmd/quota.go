@@ -142,7 +142,7 @@ func readQuotas(c *command.Call) (*command.Bucket, []clusterview.RoleQuota, *clu
 		return nil, nil, nil, advice.Errorf("there is no Primary that answers: check %s",
 			advice.Netsyctl("status"))
 	case v.Users == nil:
-		return nil, nil, nil, errors.New("there are no users and roles: docs/users.md explains how to create a tenant")
+		return nil, nil, nil, errors.New("there are no users and roles: docs/secure/users.md explains how to create a tenant")
 	}
 	return b, v.Users.Quotas, &v.Nodes[i], nil
 }

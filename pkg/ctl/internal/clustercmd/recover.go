@@ -124,7 +124,7 @@ func mayRecover(o observe.Observation) error {
 		return o.Unasked
 	case n.Cause().IsExpiry():
 		return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
-			"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
+			"renew that first (docs/secure/own-ca.md#an-expired-certificate)", n.Registered.NodeID)
 	default:
 		return fmt.Errorf("%s: %w", n.Registered.NodeID, n.Err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Update makes tests rewrite the files that they compare with.
-var Update = flag.Bool("update", false, "rewrite testdata, docs/netsyctl.md and docs/reference/netsyctl.txt")
+var Update = flag.Bool("update", false, "rewrite testdata, docs/reference/netsyctl.md and docs/reference/netsyctl.txt")
 
 // Golden compares out with a golden file. replace holds old, new pairs for text that varies between runs.
 func Golden(t *testing.T, name, out string, replace ...string) {

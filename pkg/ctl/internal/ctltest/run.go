@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/ctl"
 )
 
-// The exit statuses that docs/netsyctl.md promises.
+// The exit statuses that docs/reference/netsyctl.md promises.
 const (
 	ExitDone         = 0
 	ExitFailed       = 1

@@ -180,7 +180,7 @@ func (cmd *cutoverCommand) abort() (command.Result, error) {
 	aborted, err := cmd.cutover.Abort(cmd.Context)
 	switch {
 	case errors.Is(err, cutover.ErrDone):
-		return nil, fmt.Errorf("%w, and a cluster has begun, so etcd stays fenced: docs/migration.md has the way back", err)
+		return nil, fmt.Errorf("%w, and a cluster has begun, so etcd stays fenced: docs/from-etcd/cut-over.md has the way back", err)
 	case errors.Is(err, remote.ErrOtherCluster):
 		return nil, err
 	case errors.Is(err, cutover.ErrNone):

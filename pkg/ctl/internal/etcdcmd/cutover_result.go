@@ -63,7 +63,7 @@ func (cmd *cutoverCommand) describeHandOver(result string) *cutoverResult {
 	if cmd.cutover.Nodes > 0 && cmd.plan.Begun {
 		r.Warnings = []string{"a cluster had begun already, so no node was checked: see " + cmd.Advice.Netsyctl("status")}
 	}
-	r.Next = append(r.Next, "keep etcd from starting again; its disks stay fenced, and docs/migration.md has the way back")
+	r.Next = append(r.Next, "keep etcd from starting again; its disks stay fenced, and docs/from-etcd/cut-over.md has the way back")
 	return r
 }
 

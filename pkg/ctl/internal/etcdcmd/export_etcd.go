@@ -32,7 +32,7 @@ func Export() *command.Spec {
 		Usage: "write a cluster's contents as an etcd snapshot",
 		Description: `Writes a file for etcd 3.5 to 3.7, and prints the command that restores it on each member. To return to
 etcd, first stop all nodes, so that they upload their last writes. Clients can keep running: the commands
-make etcd's revisions jump far above any that clients have seen, so they list again. See docs/migration.md
+make etcd's revisions jump far above any that clients have seen, so they list again. See docs/from-etcd/cut-over.md
 for the full procedure.
 
   netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,

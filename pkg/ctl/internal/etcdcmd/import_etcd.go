@@ -29,7 +29,7 @@ func Import() *command.Spec {
 		Name:  "etcd",
 		Usage: "create a cluster from the data of etcd or a compatible server",
 		Description: `The bucket must be empty, and a remote one needs a master key, or --allow-unencrypted. Repeating the
-command is safe. See docs/migration.md for the full procedure and what is preserved.
+command is safe. See docs/from-etcd/cut-over.md for the full procedure.
 
 With --cutover, the clients of etcd 3.5 to 3.7 keep running, and their writes only pause. The command
 shows a plan and asks. It then fences etcd, copies it with its revisions, leases and users, compares the

@@ -33,7 +33,7 @@ time instead. It shows a plan and asks for confirmation before writing. With no 
 recent deletions.
 
 Undo skips keys with an etcd lease, all Events, all Lease objects, and any Pod that has a controller. If
-it is interrupted, run it again to resume. See docs/guides/undo.md.
+it is interrupted, run it again to resume. See docs/recover/undo.md.
 
   netsyctl undo
   netsyctl undo --namespace shop

@@ -93,7 +93,7 @@ func (r Report) diagnosis() string {
 	case ExpiredCredentials:
 		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"
 	case Denied:
-		return fmt.Sprintf("access is denied: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
+		return fmt.Sprintf("access is denied: %s of %s takes %s (docs/install/bucket.md#permissions)", r.Op, r.Object, r.Permission)
 	case Forbidden:
 		return fmt.Sprintf("%s refuses access: %s", r.Service, r.Advice)
 	case WrongClock:

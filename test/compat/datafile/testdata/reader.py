@@ -1,4 +1,4 @@
-"""Reads a Netsy data file as docs/data-files.md describes it, and prints one line for each record.
+"""Reads a Netsy data file as docs/internals/data-files.md describes it, and prints one line for each record.
 
 usage: reader.py FILE [DATA_KEY_IN_HEX]
 """

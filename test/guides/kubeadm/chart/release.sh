@@ -1,5 +1,5 @@
 # Functions for the release in the namespace $ns. Its files are in the current directory.
-page=$SOURCE/docs/kubernetes-deployment.md
+page=$SOURCE/docs/install/helm.md
 k() { kubectl -n "$ns" "$@"; }
 
 # documented TEXT [ARGUMENT...] runs the page's first command that contains the text.

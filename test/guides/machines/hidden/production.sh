@@ -1,4 +1,4 @@
-# Checks the claims of docs/guides/production.md that its output doesn't show.
+# Checks the claims of docs/install/production.md that its output doesn't show.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 
 # Each node serves the client, and rejects callers without a certificate.
@@ -29,7 +29,7 @@ for bucket in s3://my-bucket/prod s3://my-copy/prod; do
 done
 
 # The rehearsal.
-eval "$(grep '^netsyctl restore' "$LAB/../../../../docs/guides/production.md")"
+eval "$(grep '^netsyctl restore' "$LAB/../../../../docs/install/production.md")"
 netsyctl get --bucket ./rehearsal --encryption-key recovery.key color | grep blue
 
 curl -fs node-1.example.com:8080/keepz
