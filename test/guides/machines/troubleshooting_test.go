@@ -111,6 +111,9 @@ func TestQuotedErrorsExist(t *testing.T) {
 func TestMetricsExist(t *testing.T) {
 	metrics := read(t, root+"docs/reference/metrics.md")
 	for _, page := range allPages(t) {
+		if page == "reference/metrics.md" {
+			continue // pkg/server checks the list itself
+		}
 		for _, name := range regexp.MustCompile(`\bnetsy_[a-z_]+`).FindAllString(read(t, pages+page), -1) {
 			name = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count"), "_bucket")
 			if !strings.Contains(metrics, "`"+name+"`") && !strings.Contains(metrics, "`"+name+"{") {
