@@ -45,6 +45,7 @@ func TestRestoreUnderAPIServer(t *testing.T) {
 // process exits by itself, and restarts on the new bucket with its old disk. Kubernetes' programs keep running.
 func TestRestoreUnderControllers(t *testing.T) {
 	onlyOnNetsy(t)
+	restored := cluster.Directory(t) // first, so that it is removed after the nodes have stopped
 	c, controllers, _ := startWithControllersDespite(t, explainedRestore, "", cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.Local())
 	netsy, deployments := c.store.Netsy, c.client.AppsV1().Deployments("shop")
 	scale := func(replicas int) {
@@ -62,7 +63,6 @@ func TestRestoreUnderControllers(t *testing.T) {
 	netsy.Ctl("pin", "add", "good")
 	scale(4)
 
-	restored := cluster.Directory(harness.CleanUpLast(t))
 	restore := netsy.StartCtl("restore", "--at", "good", "--into", restored.URL(), "--retire-source", "--yes")
 	for _, m := range netsy.Members() {
 		if m.Exit(2*proc.EventTimeout) == 0 {
