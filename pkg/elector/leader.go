@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/logevent"
 	"github.com/netsy-io/netsy/pkg/base/wait"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/cluster/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -310,6 +311,7 @@ func (l *leader) syncConns(ctx context.Context, nodes []registry.Node, members r
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.members = members
+	l.oldNodeLeft = slices.ContainsFunc(l.list.Gone(), func(n registry.Node) bool { return n.Protocol < protocol.V6 })
 	for id, n := range keep {
 		if c := l.nodes[id]; c != nil {
 			changed = c.registerLocked(n) || changed

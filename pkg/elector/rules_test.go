@@ -525,5 +525,6 @@ func TestIsOnlyNode(t *testing.T) {
 	testutil.Equal(t, "the lone Primary", alone().isOnlyNode("n0"), true)
 	testutil.Equal(t, "for a dedicated elector", alone().isOnlyNode(""), false)
 	testutil.Equal(t, "before its term", alone(idleSince(3)).isOnlyNode("n0"), false)
+	testutil.Equal(t, "after an old node", alone(func(s *scene) { s.oldNodeLeft = true }).isOnlyNode("n0"), false)
 	testutil.Equal(t, "with other nodes", newScene().view().isOnlyNode("n0"), false)
 }

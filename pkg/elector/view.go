@@ -37,6 +37,7 @@ type knowledge struct {
 	announced    announcement
 	replacements replacements
 	hasty        time.Time // when a Primary that had refused connections came back deposed
+	oldNodeLeft  bool      // a node that refuses a quiet lock has deregistered lately
 }
 
 // announcement remembers which Primary was told of its election, and when.
@@ -123,9 +124,10 @@ func (v *view) allHeard() bool {
 	return !v.anyNode(absent) && len(quorum.Missing(v.cluster.Durability, refsOf(v.heard))) == 0
 }
 
-// isOnlyNode reports whether the given node is the only one that is registered, and is the active Primary.
+// isOnlyNode reports whether the given node is the only one that is registered, and is the active Primary. A node of
+// 0.11.0 that has only just left still counts: if it came back to a dead node's quiet lock, it could never take over.
 func (v *view) isOnlyNode(nodeID string) bool {
-	return len(v.nodes) == 1 && activePrimary(v.nodes[nodeID].state, &v.cluster)
+	return len(v.nodes) == 1 && !v.oldNodeLeft && activePrimary(v.nodes[nodeID].state, &v.cluster)
 }
 
 // stopped reports whether all nodes have shut down gracefully, in which case the lack of a Primary is expected.

@@ -19,10 +19,10 @@ const (
 type traffic map[string]float64
 
 var (
-	oneIdleTraffic       = traffic{"get other": 4.2, "put other": 9.4}
-	oneTraffic           = traffic{"get chunk": 12.5, "get other": 4.8, "put chunk": 10.1, "put other": 9.7, "put snapshot": 1.4}
+	oneIdleTraffic       = traffic{"get other": 14.8, "put other": 0.4}
+	oneTraffic           = traffic{"get chunk": 12.5, "get other": 15.4, "put chunk": 10.1, "put other": 0.7, "put snapshot": 1.4}
 	oneProductionTraffic = traffic{
-		"get chunk": 36.3, "get other": 14.2, "put chunk": 15.4, "put other": 12.2, "put snapshot": 1.7,
+		"get chunk": 36.3, "get other": 26.3, "put chunk": 15.4, "put other": 1.7, "put snapshot": 1.7,
 		"second get chunk": 1.0, "second get other": 1.3, "second put chunk": 15.4, "second put other": 0.4, "second put snapshot": 1.7,
 	}
 	threeIdleTraffic  = traffic{"get other": 8.4, "put other": 11.5}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
@@ -70,7 +71,7 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 	if err := json.Unmarshal(b, &s.body); err != nil {
 		return seen{}, &DamagedError{Key: key, Err: err}
 	}
-	s.ClusterID, s.Quiet = CutQuietMark(s.ClusterID)
+	s.ClusterID, s.Quiet = strings.CutSuffix(s.ClusterID, quietMark)
 	s.ClusterID, s.encrypted = encryption.UnmarkID(s.ClusterID)
 	switch {
 	case s.ClusterID != clusterID:
@@ -79,6 +80,12 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 		return seen{}, &DamagedError{Key: key, Err: fmt.Errorf("write_id %q, seq %d: both are set in every version", s.WriteID, s.Seq)}
 	}
 	return s, nil
+}
+
+// ClusterIDOf returns the cluster's id, given the cluster_id of a lock or of any other document. A lock's has the most marks.
+func ClusterIDOf(stored string) string {
+	id, _ := encryption.UnmarkID(strings.TrimSuffix(stored, quietMark))
+	return id
 }
 
 func (b body) encode() []byte {

@@ -2,7 +2,6 @@ package leaderlock
 
 import (
 	"context"
-	"strings"
 	"time"
 )
 
@@ -23,12 +22,7 @@ const QuietFor = time.Minute
 
 // quietMark ends the cluster_id of a quiet lock. Release 0.11.0 would take the lock without knocking, while its holder
 // still acts. The mark makes that release refuse the lock as another cluster's, with an error that quotes the mark.
-const quietMark = " (quiet: needs Netsy 0.12.0)"
-
-// CutQuietMark returns a lock's cluster_id without the mark of a quiet lock, and whether it had the mark.
-func CutQuietMark(stored string) (clusterID string, quiet bool) {
-	return strings.CutSuffix(stored, quietMark)
-}
+const quietMark = " (this cluster's quiet lock, which needs Netsy 0.12.0: upgrade this program)"
 
 // IsQuiet reports whether this process holds the lock, and the lock is quiet.
 func (l *Lock) IsQuiet() bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/testutil"
+	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -181,7 +182,9 @@ func TestQuietLockLooksForeignToOlderReleases(t *testing.T) {
 	if err := json.Unmarshal(body{ClusterID: "c1", Quiet: true}.encode(), &old); err != nil {
 		t.Fatal(err)
 	}
-	testutil.Equal(t, "cluster_id", old.ClusterID, "c1 (quiet: needs Netsy 0.12.0)")
+	testutil.Contains(t, "cluster_id", old.ClusterID, "needs Netsy 0.12.0")
+	testutil.Equal(t, "the cluster's id", ClusterIDOf(old.ClusterID), "c1")
+	testutil.Equal(t, "an encrypted cluster's id", ClusterIDOf(encryption.MarkID("c1", true)+quietMark), "c1")
 }
 
 func TestOnlyItsOwnProcessTakesAQuietLock(t *testing.T) {

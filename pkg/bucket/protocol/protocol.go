@@ -12,7 +12,7 @@ type Version int
 const (
 	// V5 is the version of 0.11.0. It accepts the tokens whose hash is recorded, and treats a client certificate as its user.
 	V5 Version = 5
-	// V6 is the version since 0.12.0. After a restore, it waits in the new bucket and sets its old data aside.
+	// V6 is the version since 0.12.0. It knocks on a quiet lock. After a restore, it waits in the new bucket and sets its old data aside.
 	V6 Version = 6
 
 	// Oldest is the lowest version that can run in one cluster with this release.

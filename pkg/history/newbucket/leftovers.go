@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/encryption"
+	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -38,8 +38,7 @@ func (b Bucket) staleClaims(ctx context.Context, leftovers []string) (claims []s
 		if json.Unmarshal(body, &doc) != nil || doc.ClusterID == "" || doc.WriteID == "" {
 			return nil, NotEmpty(b.Store, []string{key})
 		}
-		id, _ := encryption.UnmarkID(doc.ClusterID)
-		claims, clusterIDs[id] = append(claims, key), true
+		claims, clusterIDs[leaderlock.ClusterIDOf(doc.ClusterID)] = append(claims, key), true
 	}
 	for id := range clusterIDs {
 		if name, address, err := b.FindLive(ctx, b.Store, id); err != nil {

@@ -171,7 +171,7 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 // It changes nothing in the source.
 func (r *Replacement) Announce(ctx context.Context) error {
 	if r.Resumed {
-		return nil
+		return errors.New("an earlier attempt has retired the source, so there is nothing to prepare: --retire-source finishes that restore")
 	}
 	if err := r.replaced.Store(ctx, r.o.Into.Store); err != nil {
 		return err

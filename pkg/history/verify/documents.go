@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
@@ -113,9 +112,7 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 		case err != nil:
 			return "", fmt.Errorf("verify: %w", err)
 		case json.Unmarshal(b, &doc) == nil && doc.ClusterID != "":
-			id, _ := leaderlock.CutQuietMark(doc.ClusterID)
-			id, _ = encryption.UnmarkID(id)
-			return id, nil
+			return leaderlock.ClusterIDOf(doc.ClusterID), nil
 		}
 	}
 	return "", nil

@@ -24,7 +24,8 @@ func bucketFindings(s *Observation) []Finding {
 		return nil
 	case s.Replaces != "":
 		return []Finding{trouble(fmt.Sprintf("A restore of %s into %s has begun, and has not ended. Nodes that start here wait for it.", s.Replaces, s.View.Store),
-			"Run `netsyctl restore` with `--retire-source`, and with the old bucket as `--bucket`. If it was interrupted, give the same flags.")}
+			"Run `netsyctl restore` with `--retire-source`, and with the old bucket as `--bucket`. If it was interrupted, give the same flags. "+
+				"If it was only prepared and is no longer wanted, delete `probe/predecessor` here.")}
 	case s.Filled && len(s.Waiting) == 0:
 		return []Finding{trouble(fmt.Sprintf("%s was filled by `netsyctl init`, a restore or an import, and no elector has run there yet.", s.View.Store),
 			"Start the nodes there, with their old data directories moved aside, and any separate electors.")}

@@ -27,7 +27,7 @@ func TestReleaseBesideAQuietLock(t *testing.T) {
 			ClusterID string `json:"cluster_id"`
 		}
 		err := c.Bucket.ReadJSON(bucket.ElectorLockKey, &lock)
-		if _, quiet := leaderlock.CutQuietMark(lock.ClusterID); err == nil && !quiet {
+		if isMarked := leaderlock.ClusterIDOf(lock.ClusterID) != lock.ClusterID; err == nil && !isMarked {
 			return errors.New("it is an ordinary one")
 		}
 		return err

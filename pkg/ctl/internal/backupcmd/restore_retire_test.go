@@ -39,6 +39,7 @@ func TestRetireSource(t *testing.T) {
 	l.Says(l.Run("get", "a"), "still running")
 	l.Fails("a restore of revision "+good, "status")
 
+	l.Fails("nothing to prepare", "restore", "--at", good, "--into", filepath.Join(dir, "new"), "--prepare")
 	l.Fails("give --at", "export etcd", "--out", filepath.Join(dir, "etcd.db"))
 
 	// The retired bucket doesn't know how far its successors have got.

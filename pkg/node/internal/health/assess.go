@@ -175,6 +175,9 @@ func machineFault(f *Facts, ready findings.Readiness) (found fault) {
 		found.Reason = "the cluster works without this node, which the leading elector can't reach"
 	case !f.Joined && !f.loadAdvances():
 		found.Code, found.after = codeNeverJoined, replaceAfter
+		if f.Lock.Quiet { // the elector lists the nodes less often
+			found.after += leaderlock.QuietFor
+		}
 		found.Reason = "this node has never joined the cluster: " + ready.Reason
 	}
 	return found

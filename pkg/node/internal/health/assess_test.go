@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/cluster/fitness"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/status/findings"
 )
 
 // change alters the facts of a healthy replica.
@@ -222,6 +223,14 @@ func TestQuietLockIsAbandonedLater(t *testing.T) {
 		f := &Facts{LeaderlessFor: time.Hour, SinceContact: time.Hour, Lock: Lock{Known: true, Holder: "e", Quiet: c.quiet, Unchanged: c.unchanged}}
 		if advice := electorAdvice(f); strings.Contains(advice, "is gone") != c.gone {
 			t.Errorf("%+v: the advice is %q", c, advice)
+		}
+	}
+}
+
+func TestNewNodeWaitsLongerForAQuietElector(t *testing.T) {
+	for quiet, want := range map[bool]time.Duration{false: 30 * time.Second, true: 90 * time.Second} {
+		if f := machineFault(&Facts{Lock: Lock{Quiet: quiet}}, findings.Readiness{}); f.Code != codeNeverJoined || f.after != want {
+			t.Errorf("quiet: %t: got %s after %v, want never_joined after %v", quiet, f.Code, f.after, want)
 		}
 	}
 }
