@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -96,8 +97,10 @@ func (s *shared) setUp(t *testing.T, names []string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/secure/users.md")
 	check(t, err)
-	_, text, _ := strings.Cut(string(page), "\n```sh\n")
-	text, _, _ = strings.Cut(text, "\n```")
+	var text string
+	for _, block := range regexp.MustCompile("(?s)\n```sh\n(.*?)\n```").FindAllStringSubmatch(string(page), 2) {
+		text += "\n" + block[1]
+	}
 	once, each, ok := strings.Cut(text, "\n\n")
 	if !ok || !strings.Contains(each, "tenant-a") {
 		t.Fatalf("docs/secure/users.md doesn't begin with commands for everybody and for tenant-a, but with:\n%s", text)

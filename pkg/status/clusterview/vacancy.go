@@ -20,7 +20,7 @@ type Vacancy struct {
 	Copy    *Copy    // nil unless it is known to be a copy
 	Below   []string // some prefixes directly below an Unused one that hold clusters
 
-	Replaces string // the bucket whose cluster an unfinished restore into this one is to replace
+	Replaces string // the bucket whose cluster a restore into this one replaces
 }
 
 // Copy describes a bucket that holds a copy of another one.
@@ -34,7 +34,7 @@ func (c *Collector) vacancy(ctx context.Context, asked []Asked) (v Vacancy) {
 	v.Filled = state.FirstChunk() == "" && state.Has(objectlog.SnapshotPrefix) && state.Err() == nil
 	kind := state.Kind()
 	v.Unused = kind == bucket.Empty && !state.InUse() && state.Err() == nil
-	if kind == bucket.Empty {
+	if kind == bucket.Empty || v.Filled {
 		if old := state.Predecessor(); old != nil {
 			v.Replaces = old.Bucket
 		}

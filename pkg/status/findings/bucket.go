@@ -22,7 +22,10 @@ func bucketFindings(s *Observation) []Finding {
 	switch {
 	case err == nil:
 		return nil
-	case s.Replaces != "":
+	case s.Replaces != "" && s.Filled && len(s.Waiting) == 0:
+		return []Finding{trouble(fmt.Sprintf("%s holds the restore of %s, and no elector has run there yet.", s.View.Store, s.Replaces),
+			"Give the machines this bucket, if you haven't, and wait until they have restarted. Their nodes set their old data aside by themselves.")}
+	case s.Replaces != "" && !s.Filled:
 		return []Finding{trouble(fmt.Sprintf("A restore of %s into %s has begun, and has not ended. Nodes that start here wait for it.", s.Replaces, s.View.Store),
 			"Run `netsyctl restore` with `--retire-source`, and with the old bucket as `--bucket`. If it was interrupted, give the same flags. "+
 				"If it was only prepared and is no longer wanted, delete `probe/predecessor` here.")}

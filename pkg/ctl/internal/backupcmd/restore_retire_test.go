@@ -39,6 +39,8 @@ func TestRetireSource(t *testing.T) {
 	l.Says(l.Run("get", "a"), "still running")
 	l.Fails("a restore of revision "+good, "status")
 
+	_, err = ctltest.Run(t, "status", "--bucket", filepath.Join(dir, "new"))
+	ctltest.WantExit(t, "before the nodes have restarted", err, ctltest.ExitFailed, "aside by themselves")
 	l.Fails("nothing to prepare", "restore", "--at", good, "--into", filepath.Join(dir, "new"), "--prepare")
 	l.Fails("give --at", "export etcd", "--out", filepath.Join(dir, "etcd.db"))
 
