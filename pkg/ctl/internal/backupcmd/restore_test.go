@@ -55,7 +55,7 @@ func TestRestoreCommand(t *testing.T) {
 	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--at", "14", "--into", into); err == nil || !strings.Contains(err.Error(), "a snapshot at revision 14") {
 		t.Errorf("a second time: %v", err)
 	}
-	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--at", "14", "--into-config", k.Config); err == nil || !strings.Contains(err.Error(), "chunks/") {
+	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--at", "14", "--into-config", k.Config); err == nil || !strings.Contains(err.Error(), "both the source and the destination") {
 		t.Errorf("into itself: %v", err)
 	}
 	second := filepath.Join(t.TempDir(), "second")
