@@ -18,12 +18,6 @@ func AppendRecord(b []byte, r *record.Record) []byte {
 	return b[:len(head)+copy(b[len(head):], body)]
 }
 
-// SizeAfterValue returns how many bytes follow the value in what AppendRecord appends.
-func SizeAfterValue(r *record.Record) int {
-	var room [128]byte // enough for most node ids
-	return len(appendAfterValue(room[:0], r))
-}
-
 // DecodeRecord decodes exactly one message produced by AppendRecord. It returns ErrCorrupt if the crc doesn't match or
 // a field is invalid. The record's key and value alias msg, which must not be modified afterwards.
 func DecodeRecord(msg []byte) (record.Record, error) {

@@ -22,10 +22,7 @@ func appendRecord(b []byte, r *record.Record) []byte {
 	b = appendInt(b, 8, r.Version)
 	b = appendInt(b, 9, r.Lease)
 	b = appendInt(b, 10, r.DEK)
-	return appendAfterValue(appendBytes(b, 11, r.Value), r)
-}
-
-func appendAfterValue(b []byte, r *record.Record) []byte {
+	b = appendBytes(b, 11, r.Value)
 	b = appendTime(b, 12, r.CreatedAt)
 	b = appendTime(b, 13, r.CompactedAt)
 	b = appendBytes(b, 14, r.LeaderID)

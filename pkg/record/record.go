@@ -75,10 +75,6 @@ type Record struct {
 	Key   []byte
 	Value []byte
 
-	// Compressed, if set, is what package compress makes of Value. It is no part of the history: it only saves work on
-	// the record's way from the Primary to the disks.
-	Compressed []byte
-
 	Created bool // the key did not exist before
 	Deleted bool // a tombstone: Value, Version and Lease are empty
 

@@ -27,13 +27,11 @@ func Append(dst, value []byte) (_ []byte, compressed bool) {
 	dst = slices.Grow(dst, s2.MaxEncodedLen(len(value)))
 	//lint:ignore SA1019 data directories hold values in this format
 	n := len(s2.Encode(dst[len(dst):cap(dst)], value))
-	if !pays(n, len(value)) {
+	if n > len(value)-len(value)/8 {
 		return dst, false
 	}
 	return dst[:len(dst)+n], true
 }
-
-func pays(compressed, plain int) bool { return compressed <= plain-plain/8 }
 
 // Decode returns the value that Append compressed. It overwrites buffer if the value fits, and otherwise uses new memory.
 func Decode(buffer, compressed []byte) ([]byte, error) {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,10 +29,6 @@ const (
 type unfolded struct {
 	block.Recent
 	bytes int // see spaceOf
-
-	// compressed has an element for each record: its compressed value, or nil. Only the fold needs them, so readers of
-	// Recent get the same records as from SQLite.
-	compressed [][]byte
 }
 
 // appendFrameData appends the data of a frame: the logged position, and then the batch. After a crash, only that position
@@ -69,24 +64,13 @@ func (u unfolded) with(b block.Batch) (*unfolded, error) {
 	if err != nil {
 		return nil, err
 	}
-	added := recs[len(u.Records):]
-	compressed := append(u.compressed, make([][]byte, len(added))...)
-	return &unfolded{block.Recent{After: u.After, Records: recs}, u.bytes + spaceOf(added), compressed}, nil
-}
-
-// forFold returns the records with their compressed values.
-func (u *unfolded) forFold() []record.Record {
-	recs := slices.Clone(u.Records)
-	for i := range recs {
-		recs[i].Compressed = u.compressed[i]
-	}
-	return recs
+	return &unfolded{block.Recent{After: u.After, Records: recs}, u.bytes + spaceOf(recs[len(u.Records):])}, nil
 }
 
 // without returns the rest of u after a transaction that has folded its beginning, and has left SQLite with the given tail.
 func (u unfolded) without(folded *unfolded, tail record.Pos) *unfolded {
 	rest := append([]record.Record(nil), u.Records[len(folded.Records):]...) // a copy, so that the folded records are freed
-	return &unfolded{block.Recent{After: tail, Records: rest}, u.bytes - folded.bytes, slices.Clone(u.compressed[len(folded.Records):])}
+	return &unfolded{block.Recent{After: tail, Records: rest}, u.bytes - folded.bytes}
 }
 
 // appendToJournal is the part of Log.append that needs no transaction. It returns journal.ErrRefused if the records
@@ -107,37 +91,29 @@ func (db *database) appendToJournal(recs []record.Record, allowed func(*durable,
 	if err := checkOrder(now.tail, recs); err != nil {
 		return err
 	}
-	batch, compressed, err := block.NewBatch(recs)
+	batch, err := block.NewBatch(recs)
 	if err != nil {
 		return err
 	}
 	writing := time.Now()
 	db.frameData = appendFrameData(db.frameData[:0], *db.logged.Load(), batch)
-	for i, before := 0, len(db.frameData)-len(batch); i < len(compressed); i++ {
-		compressed[i].From += before
-		compressed[i].To += before
-	}
-	frame := journal.Frame{After: now.tail.Revision, Last: recs[len(recs)-1].Revision, Data: db.frameData, Compressed: compressed}
+	frame := journal.Frame{After: now.tail.Revision, Last: recs[len(recs)-1].Revision, Data: db.frameData}
 	if err := db.journal.Append(frame, u.After.Revision); errors.Is(err, journal.ErrRefused) {
 		return err
 	} else if err != nil { // the frame may reappear at a restart, and a later sync would prove nothing about it
 		return db.poison(fmt.Errorf("%w: write the journal: %w", ErrDisk, err))
 	}
 	db.metrics.fsyncSeconds.Observe(time.Since(writing).Seconds())
-	return db.installBatch(batch, recs)
+	return db.installBatch(batch)
 }
 
-// installBatch makes a batch that is in the journal part of the current state. It was made of recs.
-func (db *database) installBatch(b block.Batch, recs []record.Record) error {
+// installBatch makes a batch that is in the journal part of the current state.
+func (db *database) installBatch(b block.Batch) error {
 	db.installMu.Lock()
 	defer db.installMu.Unlock()
 	u, err := db.unfolded.Load().with(b)
 	if err != nil {
 		return db.poison(err)
-	}
-	added := u.compressed[len(u.compressed)-len(recs):]
-	for i := range added {
-		added[i] = slices.Clone(recs[i].Compressed) // the caller may reuse its memory
 	}
 	db.install(*db.state.Load(), u)
 	db.folder.wake(u.bytes >= foldBytes || db.journal.HalfFull())

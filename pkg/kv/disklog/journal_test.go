@@ -16,7 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/kv/disklog/internal/journal"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -328,24 +327,6 @@ func TestAppendCopiesItsRecords(t *testing.T) {
 	clear(recs[0].Value)
 	got := allRecords(t, s)[1]
 	testutil.Equal(t, "the record", string(got.Key)+string(got.Value), "k1"+testutil.Incompressible(10))
-}
-
-// The records here lie about their compressed values, so that a second compression would show.
-func TestCompressedValuesAreStoredAsGiven(t *testing.T) {
-	given := bytes.Repeat([]byte("given "), 500)
-	for name, keep := range map[string]func(*testing.T, *Log) *Log{
-		"in the journal": afterAKill,
-		"by a fold":      func(t *testing.T, s *Log) *Log { noErrors(t, s.db.fold()); return s },
-	} {
-		s := withoutFolder(copyOf(t, term(1, 1, 1)))
-		recs := next(s, len(given))
-		recs[0].Compressed, _ = compress.Append(nil, given)
-		noErrors(t, s.Append(ctx, recs))
-		testutil.Equal(t, "the records in the journal", s.onlyInJournal(), 1)
-		clear(recs[0].Compressed)
-		got := allRecords(t, keep(t, s))[1]
-		testutil.Equal(t, name+": the value is the compressed one", bytes.Equal(got.Value, given) && got.Compressed == nil, true)
-	}
 }
 
 type unsyncable struct{ journal.File }

@@ -203,7 +203,7 @@ func (db *database) transact(w *writer, op string, folded *unfolded, fn transact
 	}
 	next := stored
 	next.logged = *db.logged.Load()
-	if err := db.insert(w, &next, folded.forFold()); err != nil {
+	if err := db.insert(w, &next, folded.Records); err != nil {
 		return nil, err
 	}
 	if err := fn(w, &next); err != nil {

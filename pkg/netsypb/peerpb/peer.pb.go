@@ -3421,11 +3421,8 @@ type Append struct {
 	CompactionQuestion *CompactionQuestion `protobuf:"bytes,6,opt,name=compaction_question,json=compactionQuestion,proto3" json:"compaction_question,omitempty"` // the pending question, if any
 	WritesWait         string              `protobuf:"bytes,7,opt,name=writes_wait,json=writesWait,proto3" json:"writes_wait,omitempty"`                         // human-readable reason why writes are waiting for object storage or being refused, if they are
 	Quota              *QuotaUse           `protobuf:"bytes,8,opt,name=quota,proto3" json:"quota,omitempty"`                                                     // absent if there is no quota
-	// Three numbers for each record whose value was compressed on its own: the record's index, and two offsets into its element.
-	// The bytes between those are the value, as an S2 block without its length. The replica can store them as they are.
-	CompressedValues []uint32 `protobuf:"varint,9,rep,packed,name=compressed_values,json=compressedValues,proto3" json:"compressed_values,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Append) Reset() {
@@ -3510,13 +3507,6 @@ func (x *Append) GetWritesWait() string {
 func (x *Append) GetQuota() *QuotaUse {
 	if x != nil {
 		return x.Quota
-	}
-	return nil
-}
-
-func (x *Append) GetCompressedValues() []uint32 {
-	if x != nil {
-		return x.CompressedValues
 	}
 	return nil
 }
@@ -4730,7 +4720,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\amessage\"I\n" +
 	"\tAgreement\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\x06R\x06stream\x12$\n" +
-	"\x03pos\x18\x02 \x01(\v2\x12.netsy.peer.v1.PosR\x03pos\"\x98\x03\n" +
+	"\x03pos\x18\x02 \x01(\v2\x12.netsy.peer.v1.PosR\x03pos\"\xeb\x02\n" +
 	"\x06Append\x12\x18\n" +
 	"\arecords\x18\x01 \x03(\fR\arecords\x12-\n" +
 	"\x12committed_revision\x18\x02 \x01(\x03R\x11committedRevision\x12/\n" +
@@ -4740,8 +4730,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x13compaction_question\x18\x06 \x01(\v2!.netsy.peer.v1.CompactionQuestionR\x12compactionQuestion\x12\x1f\n" +
 	"\vwrites_wait\x18\a \x01(\tR\n" +
 	"writesWait\x12-\n" +
-	"\x05quota\x18\b \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\x12+\n" +
-	"\x11compressed_values\x18\t \x03(\rR\x10compressedValues\"O\n" +
+	"\x05quota\x18\b \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\"O\n" +
 	"\bQuotaUse\x12\x15\n" +
 	"\x06in_use\x18\x01 \x01(\x03R\x05inUse\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x16\n" +

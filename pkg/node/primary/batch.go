@@ -2,16 +2,12 @@ package primary
 
 import (
 	"context"
-	"slices"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/kv/keyspace"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
-	"github.com/netsy-io/netsy/pkg/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -49,7 +45,6 @@ type outcome struct {
 // batch is a group of proposals that are committed and published together.
 type batch struct {
 	records   []record.Record
-	forDisks  []record.Record // the records with their compressed values, until the Primary's disk takes them
 	events    []*mvccpb.Event
 	bytes     int   // total size of records
 	count     int   // number of records, with range deletions unpacked
@@ -115,33 +110,6 @@ func (b *batch) add(p *proposal, o outcome, c *keyspace.Change) {
 		}
 	}
 }
-
-// withCompressedValues returns recs, or a copy in which the values that are worth it are also compressed. The backlog
-// keeps the original, which takes less memory.
-func withCompressedValues(recs []record.Record) []record.Record {
-	scratch := compressionScratch.Get().(*[]byte)
-	defer compressionScratch.Put(scratch)
-	var with []record.Record
-	for i := range recs {
-		if rangedel.Packed(&recs[i]) {
-			continue
-		}
-		var pays bool
-		if *scratch, pays = compress.Append((*scratch)[:0], recs[i].Value); !pays {
-			continue
-		}
-		if with == nil {
-			with = slices.Clone(recs)
-		}
-		with[i].Compressed = slices.Clone(*scratch)
-	}
-	if with == nil {
-		return recs
-	}
-	return with
-}
-
-var compressionScratch = sync.Pool{New: func() any { return new([]byte) }}
 
 // release answers every proposal with its own outcome.
 func (b *batch) release() {

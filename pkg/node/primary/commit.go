@@ -177,8 +177,7 @@ func (c *committer) take(b *batch) {
 	}
 	b.last = b.records[len(b.records)-1].Revision
 	c.ledger.assigned = b.last
-	b.forDisks = withCompressedValues(b.records)
-	c.feed.Send(b.forDisks)
+	c.feed.Send(b.records)
 	c.unstored = append(c.unstored, b)
 	c.unlogged = append(c.unlogged, b)
 	c.unloggedB += int64(b.bytes)
@@ -308,12 +307,9 @@ func (c *committer) storeNext() {
 	if c.storing || len(c.unstored) == 0 {
 		return
 	}
-	recs, bytes := c.unstored[0].forDisks, 0
-	for i, b := range c.unstored {
-		if i > 0 {
-			recs = slices.Concat(recs, b.forDisks)
-		}
-		b.forDisks, bytes = nil, bytes+b.bytes
+	recs, bytes := recordsOf(c.unstored), 0
+	for _, b := range c.unstored {
+		bytes += b.bytes
 	}
 	c.unstored, c.storing = nil, true
 	c.job(func(ctx context.Context) func() error {

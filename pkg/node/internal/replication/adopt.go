@@ -45,8 +45,8 @@ func Offer(st *mvcc.Store, held record.Pos, stream peerpb.Peer_CopyRecordsServer
 	}
 	err = send(&peerpb.CopyRecordsResponse{Agreed: message(agreed), Tail: message(state.Tail)})
 	if err == nil {
-		err = readMessages(ctx, st, agreed.Revision, state.Tail.Revision, func(recs elements, _ record.Revision) error {
-			return send(&peerpb.CopyRecordsResponse{Records: recs.messages()})
+		err = readMessages(ctx, st, agreed.Revision, state.Tail.Revision, func(recs [][]byte, _ record.Revision) error {
+			return send(&peerpb.CopyRecordsResponse{Records: recs})
 		})
 	}
 	if errors.Is(err, errGone) {

@@ -70,7 +70,7 @@ func appendMessage(b *testing.B, recs []record.Record) []byte {
 		b.Fatalf("%d records of %d fit into one message", len(msgs), len(recs))
 	}
 	msg, err := proto.Marshal(&peerpb.FollowResponse{Message: &peerpb.FollowResponse_Append{Append: &peerpb.Append{
-		Records: msgs.messages(), CommittedRevision: int64(last), CompactionRevision: 1,
+		Records: msgs, CommittedRevision: int64(last), CompactionRevision: 1,
 	}}})
 	if err != nil {
 		b.Fatal(err)
@@ -145,7 +145,7 @@ func BenchmarkMicroFollowDeletion(b *testing.B) {
 		}
 		b.StartTimer()
 		start := processorTime(b)
-		e, err := decode(msgs.messages())
+		e, err := decode(msgs)
 		if err == nil {
 			err = n.st.AppendFollowed(b.Context(), 1, e.recs)
 		}

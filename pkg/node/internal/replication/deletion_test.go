@@ -43,7 +43,7 @@ func TestLargeDeletion(t *testing.T) {
 		t.Errorf("%d keys are left", n)
 	}
 	msgs, _ := gather([]*batch{newBatch(recs)}, 1, 2*maxAppend)
-	if last := len(msgs); last != keys+2+1+2 || !rangedel.Is(msgs[keys+2].msg) {
+	if last := len(msgs); last != keys+2+1+2 || !rangedel.Is(msgs[keys+2]) {
 		t.Errorf("%d elements", last)
 	}
 }

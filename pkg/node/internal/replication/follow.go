@@ -222,9 +222,6 @@ func (r *replica) receive(ctx context.Context) error {
 			return fmt.Errorf("%w: expected records after the agreement", ErrProtocol)
 		}
 		e, err := decode(a.Records)
-		if err == nil {
-			err = takeCompressedValues(e.recs, a)
-		}
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/base/wait"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/kv/limit"
 	"github.com/netsy-io/netsy/pkg/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -92,7 +93,7 @@ var errOversized = errors.New("replication: a revision is too large for a messag
 // fromStore sends the revisions in (after, upTo], which are no longer in the ring. It checks that
 // none of their records has been purged.
 func (s *stream) fromStore(after, upTo record.Revision) error {
-	err := readMessages(s.ctx, s.feed.cfg.Store, after, upTo, func(recs elements, last record.Revision) error {
+	err := readMessages(s.ctx, s.feed.cfg.Store, after, upTo, func(recs [][]byte, last record.Revision) error {
 		// Check after reading, to detect a purge that ran concurrently.
 		if s.feed.behind(s.sent()) {
 			return errGone
@@ -111,16 +112,16 @@ func (s *stream) fromStore(after, upTo record.Revision) error {
 
 // readMessages reads the revisions in (after, upTo], and calls send with the records of each message
 // and their last revision. It returns errGone at a gap.
-func readMessages(ctx context.Context, st *mvcc.Store, after, upTo record.Revision, send func(elements, record.Revision) error) error {
+func readMessages(ctx context.Context, st *mvcc.Store, after, upTo record.Revision, send func([][]byte, record.Revision) error) error {
 	var out outgoing
-	var c encoder
+	var c compressor
 	seen := record.Place{Revision: after}
 	err := st.Records(ctx, after+1, upTo, func(r *record.Record) error {
 		if !r.Place().Follows(seen) {
 			return errGone
 		}
 		seen = r.Place()
-		out.add(c.encode(r))
+		out.add(c.encode(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
 		if out.overfull(maxAppend) {
 			return send(out.cut())
 		}
@@ -146,7 +147,7 @@ func (s *stream) sent() record.Revision {
 
 // append sends recs with the current metadata. The argument last is the final revision in recs. It updates the stream
 // state before it sends, so that an ack that arrives immediately passes validation.
-func (s *stream) append(recs elements, last record.Revision) error {
+func (s *stream) append(recs [][]byte, last record.Revision) error {
 	f := s.feed
 	f.mu.Lock()
 	n := f.noteLocked()
@@ -155,8 +156,7 @@ func (s *stream) append(recs elements, last record.Revision) error {
 	logged := f.logged
 	f.mu.Unlock()
 	return s.rpc.Send(&peerpb.FollowResponse{Message: &peerpb.FollowResponse_Append{Append: &peerpb.Append{
-		Records: recs.messages(), CompressedValues: recs.compressedValues(),
-		CommittedRevision: int64(n.committed), CompactionRevision: int64(n.compaction), Round: n.round, Logged: logged,
+		Records: recs, CommittedRevision: int64(n.committed), CompactionRevision: int64(n.compaction), Round: n.round, Logged: logged,
 		CompactionQuestion: n.query.message(), WritesWait: n.writesWait,
 		Quota: f.cfg.QuotaUse().Message(),
 	}}})

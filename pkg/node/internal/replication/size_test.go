@@ -49,7 +49,7 @@ func TestMessagesAreCutBeforeARevision(t *testing.T) {
 		if last == after+1 {
 			bound = counted[last]
 		}
-		if size := int64(proto.Size(&peerpb.Append{Records: msgs.messages(), CompressedValues: msgs.compressedValues()})); last <= after || len(msgs) != want || size > bound {
+		if size := int64(proto.Size(&peerpb.Append{Records: msgs})); last <= after || len(msgs) != want || size > bound {
 			t.Fatalf("revisions %d to %d: %d records of %d, %d bytes of %d", after+1, last, len(msgs), want, size, bound)
 		}
 		after = last

@@ -1,16 +1,14 @@
 package block
 
 import (
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // A Batch is consecutive records outside the tables. Each is encoded as in a block of keys, and followed by its value.
 type Batch []byte
 
-// NewBatch encodes recs, and also returns where the values are that it has got in compressed form too. It fails as
-// EntryOf does.
-func NewBatch(recs []record.Record) (_ Batch, compressed []compress.Part, _ error) {
+// NewBatch encodes recs. It fails as EntryOf does.
+func NewBatch(recs []record.Record) (Batch, error) {
 	const usualEntry = 32 // without its key
 	size := len(recs[0].LeaderID)
 	for i := range recs {
@@ -20,14 +18,11 @@ func NewBatch(recs []record.Record) (_ Batch, compressed []compress.Part, _ erro
 	for i := range recs {
 		e, err := EntryOf(&recs[i])
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		b, prev = append(appendEntry(b, &prev, &e), recs[i].Value...), e
-		if r := &recs[i]; r.Compressed != nil {
-			compressed = append(compressed, compress.Part{From: len(b) - len(r.Value), To: len(b), Compressed: r.Compressed})
-		}
 	}
-	return b, compressed, nil
+	return b, nil
 }
 
 // AppendRecords appends the records of b to recs. Their values share b's memory.

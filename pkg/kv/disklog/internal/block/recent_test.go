@@ -26,7 +26,7 @@ func TestRecentContinuesOnlyItsOwnHistory(t *testing.T) {
 }
 
 func FuzzBatch(f *testing.F) {
-	seed, _, err := NewBatch([]record.Record{
+	seed, err := NewBatch([]record.Record{
 		{Revision: 7, Epoch: 2, Key: []byte("key"), Value: []byte("value"), Lease: 5, CreatedAt: time.Unix(1, 2), LeaderID: "n1"},
 		{Revision: 7, Sub: 1, Epoch: 2, Key: []byte("keys"), Deleted: true},
 	})
@@ -39,7 +39,7 @@ func FuzzBatch(f *testing.F) {
 		if err != nil || len(recs) == 0 {
 			return
 		}
-		encoded, _, err := NewBatch(recs)
+		encoded, err := NewBatch(recs)
 		if err != nil { // a position or a time is out of range
 			return
 		}

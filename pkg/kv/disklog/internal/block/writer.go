@@ -17,9 +17,6 @@ type RecordPacker struct {
 
 // add packs r, and returns the size of its key and its stored value.
 func (p *RecordPacker) add(r *record.Record) (bytes int, err error) {
-	if r.Compressed != nil {
-		return p.AddCompressed(r, r.Compressed)
-	}
 	p.scratch, _ = compress.Append(p.scratch[:0], r.Value)
 	return p.AddCompressed(r, p.scratch)
 }

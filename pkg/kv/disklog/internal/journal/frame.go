@@ -8,7 +8,6 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -32,7 +31,6 @@ const NoSalt Salt = 0
 type Frame struct {
 	After, Last record.Revision
 	Data        []byte
-	Compressed  []compress.Part // the parts of Data that the Writer need not compress again; never set by Read
 }
 
 // The offsets of the fields of an encoded frame.
@@ -51,9 +49,9 @@ var maxEncoded = dataAt + s2.MaxEncodedLen(MaxData)
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // encode writes f to the beginning of b, which has at least maxEncoded bytes, and returns its length.
-func (f Frame) encode(b []byte, salt Salt, s *compress.Splicer) int {
-	encoded, _ := s.Splice(b[:dataAt], f.Data, f.Compressed) // within b, because each part saves more than its seams take
-	length := len(encoded) - dataAt
+func (f Frame) encode(b []byte, salt Salt) int {
+	//lint:ignore SA1019 the journal has this format
+	length := len(s2.Encode(b[dataAt:], f.Data))
 	binary.LittleEndian.PutUint64(b[saltAt:], uint64(salt))
 	binary.LittleEndian.PutUint32(b[lengthAt:], uint32(length))
 	binary.LittleEndian.PutUint64(b[afterAt:], uint64(f.After))

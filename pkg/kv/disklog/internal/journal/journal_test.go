@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -100,7 +99,7 @@ func TestEachFlippedBitOfAnEarlierFrameIsAGap(t *testing.T) {
 	file, want := make([]byte, 3*sectorSize+maxEncoded), []Frame{frameOf(1, 20), frameOf(2, 20), frameOf(3, 20)}
 	var length int
 	for i, f := range want {
-		length = f.encode(file[i*sectorSize:], salt, new(compress.Splicer))
+		length = f.encode(file[i*sectorSize:], salt)
 	}
 	file = file[:3*sectorSize]
 	for bit := range 8 * length {
@@ -191,8 +190,8 @@ func TestTooLargeAFrameIsRefused(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	file := make([]byte, sectorSize+maxEncoded)
-	frameOf(1, 30).encode(file, salt, new(compress.Splicer))
-	f.Add(file[:sectorSize+Frame{After: 1, Last: 3, Data: make([]byte, 900)}.encode(file[sectorSize:], salt, new(compress.Splicer))], int64(0))
+	frameOf(1, 30).encode(file, salt)
+	f.Add(file[:sectorSize+Frame{After: 1, Last: 3, Data: make([]byte, 900)}.encode(file[sectorSize:], salt)], int64(0))
 	f.Fuzz(func(t *testing.T, file []byte, tail int64) {
 		frames, _ := continuing(framesIn(file, salt), record.Revision(tail))
 		for _, f := range frames {

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"unsafe"
 
-	"github.com/netsy-io/netsy/pkg/base/compress"
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,12 +29,11 @@ type File interface {
 type Writer struct {
 	File File // tests wrap it to inject faults
 
-	align   int    // divides the offset and the length of every write
-	buffer  []byte // its address is aligned too
-	splicer compress.Splicer
-	ring    ring
-	salt    Salt
-	begun   bool
+	align  int    // divides the offset and the length of every write
+	buffer []byte // its address is aligned too
+	ring   ring
+	salt   Salt
+	begun  bool
 }
 
 // Open opens or creates the journal at path, and makes its name and its frames durable: a killed process may have left a
@@ -110,7 +108,7 @@ func (w *Writer) Append(f Frame, folded record.Revision) error {
 	if !w.begun || w.ring.size == 0 || len(f.Data) > MaxData {
 		return ErrRefused
 	}
-	length := f.encode(w.buffer, w.salt, &w.splicer)
+	length := f.encode(w.buffer, w.salt)
 	b := w.buffer[:w.padded(length)]
 	clear(b[length:])
 	w.ring.release(folded)
