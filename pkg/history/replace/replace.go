@@ -159,8 +159,8 @@ func (r *Replacement) Finish(ctx context.Context, fill newbucket.FillOptions) er
 	}
 	switch {
 	case errors.Is(err, newbucket.ErrNotEmpty):
-		return fmt.Errorf("the old cluster has ended, but %w. Remove what is in the way and run this again, "+
-			"or restore into another empty prefix without --retire-source", err)
+		return fmt.Errorf("the old cluster has ended, but %w. If a process is in the way, stop it and run this again. "+
+			"Otherwise restore into another empty prefix without --retire-source", err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", backup.ErrUnfinished, err)
 	}
