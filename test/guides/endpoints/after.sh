@@ -43,7 +43,7 @@ for n in 1 2 3; do add $n; done
 await has_voters 3
 machine haproxy 10.0.0.50
 on haproxy 'haproxy -f /etc/haproxy/haproxy.cfg > logs/haproxy.log 2>&1 &'
-await etcdctl --endpoints=https://netsy.example.com:2379 $(printed_flags etcdctl) put color blue
+await env $(printed_flags etcdctl) etcdctl --endpoints=https://netsy.example.com:2379 put color blue
 
 machine dns 10.0.0.51
 machine balancer 10.0.0.52
@@ -52,7 +52,7 @@ for client in dns balancer; do on $client "start_apiserver $(< $client.flags) $(
 all_write vm-3 balancer dns
 
 step 'nobody gets in without a certificate, or reads the bucket without the key'
-on vm-3 "etcdctl --endpoints=https://127.0.0.1:2379 $(printed_flags etcdctl) get color"
+on vm-3 "$(printed_flags etcdctl) etcdctl --endpoints=https://127.0.0.1:2379 get color"
 if on vm-3 'etcdctl --endpoints=https://127.0.0.1:2379 --cacert prod/certs/ca.crt get color'; then false; fi
 { env -u NETSY_ENCRYPTION_KEY netsyctl du --bucket ./objects 2>&1 || :; } | grep 'master key'
 
