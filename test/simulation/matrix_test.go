@@ -172,7 +172,12 @@ func (c cell) makeExceptions(s *scaler) {
 	// for 5 s, the node is rightly replaced, which may be at any time.
 	if c.defect.ofBucket() && c.defect.failure == isIntermittent {
 		s.uploadWithin, attempts = 30*time.Second, 6
-		s.bucketFlaps = true
+		s.noticedLate = true
+	}
+	// A Primary whose uploads succeed makes no probes, and serves at normal latency. It notices refused reads with its
+	// next routine one, up to 25 s later.
+	if c.defect == (defect{ofBucketReads, isRefused}) {
+		s.noticedLate = true
 	}
 	if c.start == withBacklog {
 		s.uploadWithin += attempts * backlogUpload
@@ -341,7 +346,7 @@ type scaler struct {
 	*group
 	unwanted     map[*machine]time.Duration // how long /keepz has been failing
 	uploadWithin time.Duration
-	bucketFlaps  bool // a defective machine reaches the bucket intermittently
+	noticedLate  bool // the defect disturbs no write, so its Primary may be replaced at any time
 }
 
 func newScaler(g *group) *scaler {
@@ -420,11 +425,11 @@ func (s *scaler) replaceAll() {
 	s.expectService(greyStall - apart)
 }
 
-// replacedFlapping reports whether an election has just replaced a Primary whose bucket works intermittently. It is true only once.
-func (s *scaler) replacedFlapping(primary *machine) bool {
-	replaced := s.bucketFlaps && primary != nil && primary.defective.Load() && s.primary() != primary
+// replacedLate reports whether an election has just replaced a Primary whose defect is noticed late. It is true only once.
+func (s *scaler) replacedLate(primary *machine) bool {
+	replaced := s.noticedLate && primary != nil && primary.defective.Load() && s.primary() != primary
 	if replaced {
-		s.bucketFlaps = false
+		s.noticedLate = false
 	}
 	return replaced
 }
@@ -450,7 +455,7 @@ func (s *scaler) expectService(stall time.Duration) {
 			took := time.Since(began)
 			switch {
 			case took <= s.normalLatency():
-			case took <= maxStall && s.replacedFlapping(primary):
+			case took <= maxStall && s.replacedLate(primary):
 				s.expectService(maxStall)
 				return
 			default:
