@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -119,6 +120,7 @@ type export struct {
 	recorded map[int64]int64  // TTLs of the leases that have a record
 	users    *auth.State
 	summary  ExportSummary
+	kv       mvccpb.KeyValue // reused for each record
 }
 
 func (e *export) all(ctx context.Context, src Source, progress func(records, of int64)) error {
@@ -145,7 +147,8 @@ func (e *export) all(ctx context.Context, src Source, progress func(records, of 
 
 func (e *export) add(r *record.Record) error {
 	e.summary.Revision = r.Revision
-	ent := entry{place: place{revision: r.Revision, sub: int64(r.Sub), tombstone: r.Deleted}, kv: new(mvccpb.KeyValue)}
+	e.kv.Reset()
+	ent := entry{place: place{revision: r.Revision, sub: int64(r.Sub), tombstone: r.Deleted}, kv: &e.kv}
 	switch {
 	case r.DEK != 0:
 		return unsupported(ent.String(), "the value of key %q is encrypted", r.Key)

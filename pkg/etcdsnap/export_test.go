@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -261,3 +262,22 @@ type failing struct {
 }
 
 func (f *failing) Next() (record.Record, error) { return record.Record{}, f.err }
+
+// BenchmarkMicroSpool writes the file that a node sends for etcdctl snapshot save.
+func BenchmarkMicroSpool(b *testing.B) {
+	for _, c := range []struct{ keys, size int }{{200_000, 1}, {100_000, 256}, {10_000, 8 << 10}} {
+		b.Run(fmt.Sprint(c.size, " bytes"), func(b *testing.B) {
+			recs, value := make([]record.Record, c.keys), make([]byte, c.size)
+			for i := range recs {
+				rev, key := record.Revision(i+2), fmt.Appendf(nil, "/registry/pods/namespace/pod-%07d", i)
+				recs[i] = record.Record{Revision: rev, Key: key, Value: value, Created: true, CreateRevision: rev, Version: 1}
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				f, _, err := Spool(b.Context(), b.TempDir(), &slice{recs: recs}, ExportOptions{})
+				check(b, err)
+				check(b, f.Close())
+			}
+		})
+	}
+}

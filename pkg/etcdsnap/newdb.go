@@ -18,9 +18,11 @@ import (
 )
 
 const (
-	// batchBytes bounds the data that one transaction holds in memory. At this size, copying the pages on the path to
-	// the last leaf is a negligible overhead.
-	batchBytes = 16 << 20
+	// batchBytes bounds the data of one transaction. bbolt keeps all its new entries in one node, and searches that for
+	// each of them. At this size, copying the pages on the path to the last leaf is still a small overhead.
+	batchBytes = 1 << 20
+	// batchesPerSync has the reason that fsutil.Steady gives.
+	batchesPerSync = 16
 	// mappedBytes is the address space that a new file gets. Each time that bbolt outgrows it, it copies the open transaction.
 	mappedBytes = 1 << 30
 	// entryOverhead is the size of an entry in addition to its key and value.
@@ -32,17 +34,18 @@ const (
 	pageSize = 4096
 )
 
-// newDB is a bbolt database being written, in transactions of a bounded size. Each is synced, for the reason that
-// fsutil.Steady gives.
+// newDB is a bbolt database being written, in transactions of a bounded size. Whoever keeps the file must sync it.
 type newDB struct {
-	db    *bolt.DB
-	tx    *bolt.Tx
-	bytes int
+	db      *bolt.DB
+	tx      *bolt.Tx
+	bytes   int    // of tx
+	encoded []byte // the values of tx's entries, which bbolt refers to until the commit
+	batches int
 }
 
 func createDB(path string) (*newDB, error) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{
-		NoGrowSync: true, FreelistType: bolt.FreelistMapType, PageSize: pageSize, InitialMmapSize: mappedBytes,
+		NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType, PageSize: pageSize, InitialMmapSize: mappedBytes,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: create %s: %w", path, err)
@@ -98,19 +101,25 @@ func (d *newDB) put(bucket, k, v []byte) error {
 	if d.bytes += len(k) + len(v) + entryOverhead; d.bytes < batchBytes {
 		return nil
 	}
-	d.bytes = 0
 	if err := d.commit(); err != nil {
 		return err
+	}
+	d.bytes, d.encoded = 0, d.encoded[:0]
+	if d.batches++; d.batches%batchesPerSync == 0 {
+		if err := d.db.Sync(); err != nil {
+			return fmt.Errorf("etcdsnap: sync: %w", err)
+		}
 	}
 	return d.begin()
 }
 
-func (d *newDB) putEntry(e *entry) error {
-	v, err := proto.Marshal(e.kv)
-	if err != nil {
+// putEntry retains nothing of e.
+func (d *newDB) putEntry(e *entry) (err error) {
+	from := len(d.encoded)
+	if d.encoded, err = (proto.MarshalOptions{}).MarshalAppend(d.encoded, e.kv); err != nil {
 		return fmt.Errorf("etcdsnap: %v: %w", e.place, err)
 	}
-	return d.put(bucketKey, e.bytes(), v)
+	return d.put(bucketKey, e.bytes(), d.encoded[from:])
 }
 
 // end writes the leases and the metadata that etcd expects. The first argument is the compaction revision, or 0 if
