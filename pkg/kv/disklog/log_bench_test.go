@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/netsy-io/netsy/pkg/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -190,6 +192,37 @@ func BenchmarkMicroCopy(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				testutil.Must(b, s.EachStored(ctx, func(*record.Record, record.Revision) error { return nil }))
+			}
+		})
+	}
+}
+
+// BenchmarkMicroReplay reads the events of one update of each key, in random order, as a watch that resumes does.
+func BenchmarkMicroReplay(b *testing.B) {
+	for _, c := range []struct{ keys, size int }{{100_000, 1}, {50_000, 256}, {10_000, 8 << 10}} {
+		b.Run(fmt.Sprint(c.size, " bytes"), func(b *testing.B) {
+			s, value := begin(b), testutil.Incompressible(c.size)
+			order := rand.New(rand.NewPCG(1, 2))
+			for range 2 {
+				for keys := range slices.Chunk(order.Perm(c.keys), 1000) {
+					var recs []record.Record
+					for _, i := range keys {
+						recs = append(recs, s.w.put(string(benchKey(i)), value))
+					}
+					s.commit(b, recs...)
+				}
+			}
+			last := s.Tail().Revision
+			b.ReportAllocs()
+			for b.Loop() {
+				previous := 0
+				testutil.Must(b, s.Events(ctx, last-record.Revision(c.keys)+1, last, []byte{0}, []byte{0}, func(_ record.Revision, evs []*mvccpb.Event) error {
+					previous += len(evs[0].PrevKv.Value)
+					return nil
+				}))
+				if previous != c.keys*c.size {
+					b.Fatalf("the previous values have %d bytes, want %d", previous, c.keys*c.size)
+				}
 			}
 		})
 	}

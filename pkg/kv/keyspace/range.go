@@ -193,15 +193,15 @@ func passes(req *etcdserverpb.RangeRequest, modified, created int64) bool {
 	return within(modified, req.MinModRevision, req.MaxModRevision) && within(created, req.MinCreateRevision, req.MaxCreateRevision)
 }
 
+// withoutValues replaces each element of kvs that has a value by a copy that has none.
 func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
-	bare := make([]mvccpb.KeyValue, len(kvs))
-	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i, kv := range kvs {
-		// Copy field by field. Encoding another response writes to kv, so copying the whole struct would be a data race.
-		bare[i] = mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
-		out[i] = &bare[i]
+		if kv.Value != nil {
+			// Copy field by field. Encoding another response writes to kv, so copying the whole struct would be a data race.
+			kvs[i] = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
+		}
 	}
-	return out
+	return kvs
 }
 
 // sortKeys sorts kvs, which are in key order, as req specifies. A target other than KEY without an order sorts

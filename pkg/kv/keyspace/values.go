@@ -64,11 +64,12 @@ func (f *found) add(it *item) {
 		f.push(kv, it.valueSize())
 		return
 	}
-	c := &cached{kv: it.bare(), item: it}
-	f.push(&c.kv, it.valueSize())
 	if f.bare {
+		f.push(new(it.bare()), 0)
 		return
 	}
+	c := &cached{kv: it.bare(), item: it}
+	f.push(&c.kv, it.valueSize())
 	if f.absent == nil {
 		f.absent = map[*mvccpb.KeyValue]*cached{}
 	}

@@ -181,19 +181,57 @@ func BenchmarkStateLoad(b *testing.B) {
 
 // BenchmarkMicroValue reads uncached values, singly and in ranges, from a file of 100,000 keys written in random order.
 func BenchmarkMicroValue(b *testing.B) {
+	const keys, valueSize = 100_000, 2048
+	s := uncached(b, keys, valueSize)
+	for _, n := range []int{1, 500, 10_000} {
+		b.Run(fmt.Sprintf("keys=%d", n), func(b *testing.B) {
+			b.ReportAllocs()
+			before := processorTime()
+			for b.Loop() {
+				from := rand.IntN(keys - n)
+				resp, err := s.Range(b.Context(), s.Snapshot(), &etcdserverpb.RangeRequest{Key: benchKey(from), RangeEnd: benchKey(from + n)})
+				if err != nil || len(resp.Kvs) != n || len(resp.Kvs[n-1].Value) != valueSize {
+					b.Fatal(len(resp.Kvs), err)
+				}
+			}
+			b.ReportMetric(float64(processorTime()-before)/float64(b.N)/float64(n), "cpu-ns/value")
+		})
+	}
+}
+
+// BenchmarkMicroList lists 100,000 keys whose small values are only on the disk, and were written in random order.
+func BenchmarkMicroList(b *testing.B) {
 	const keys = 100_000
+	s := uncached(b, keys, 64)
+	for name, keysOnly := range map[string]bool{"values": false, "keys": true} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			before := processorTime()
+			for b.Loop() {
+				resp, err := s.Range(b.Context(), s.Snapshot(), &etcdserverpb.RangeRequest{Key: benchKey(0), RangeEnd: benchKey(keys), KeysOnly: keysOnly})
+				if err != nil || len(resp.Kvs) != keys {
+					b.Fatal(len(resp.GetKvs()), err)
+				}
+			}
+			b.ReportMetric(float64(processorTime()-before)/float64(b.N)/keys, "cpu-ns/key")
+		})
+	}
+}
+
+// uncached returns a store that caches no values. Its keys were written in random order.
+func uncached(b *testing.B, keys, valueSize int) *Store {
 	o := options(b.TempDir())
 	o.ValueCache = 1
 	s, err := Open(b.Context(), o)
 	if err != nil {
 		b.Fatal(err)
 	}
-	defer s.Close()
+	b.Cleanup(func() { s.Close() })
 	w, err := s.NewWorking(b.Context())
 	if err != nil {
 		b.Fatal(err)
 	}
-	order, value := rand.New(rand.NewPCG(1, 2)).Perm(keys), []byte(testutil.Incompressible(2048))
+	order, value := rand.New(rand.NewPCG(1, 2)).Perm(keys), []byte(testutil.Incompressible(valueSize))
 	for len(order) > 0 {
 		var recs []record.Record
 		for _, i := range order[:1000] {
@@ -211,18 +249,5 @@ func BenchmarkMicroValue(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	for _, n := range []int{1, 500, 10_000} {
-		b.Run(fmt.Sprintf("keys=%d", n), func(b *testing.B) {
-			b.ReportAllocs()
-			before := processorTime()
-			for b.Loop() {
-				from := rand.IntN(keys - n)
-				resp, err := s.Range(b.Context(), s.Snapshot(), &etcdserverpb.RangeRequest{Key: benchKey(from), RangeEnd: benchKey(from + n)})
-				if err != nil || len(resp.Kvs) != n || len(resp.Kvs[n-1].Value) != len(value) {
-					b.Fatal(len(resp.Kvs), err)
-				}
-			}
-			b.ReportMetric(float64(processorTime()-before)/float64(b.N)/float64(n), "cpu-ns/value")
-		})
-	}
+	return s
 }
