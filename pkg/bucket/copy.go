@@ -18,10 +18,11 @@ import (
 // Keys that describe a copy in a second bucket. See backup/DESIGN.md.
 const (
 	CopyPrefix       = "copy/"
-	CopyKey          = CopyPrefix + "source.json" // marks the bucket as a copy, and names its source
-	CopyMoveKey      = CopyPrefix + "move.json"   // marks the bucket as the destination of a move
-	CopyBatchPrefix  = CopyPrefix + "batches/"    // each object lists the slots of chunks that are uploaded in parallel
-	CopyOriginPrefix = CopyPrefix + "origins/"    // each object names a snapshot from which the copy resumed after a gap
+	CopyKey          = CopyPrefix + "source.json"   // marks the bucket as a copy, and names its source
+	CopyMoveKey      = CopyPrefix + "move.json"     // marks the bucket as the destination of a move
+	CopyReplacedKey  = CopyPrefix + "replaced.json" // says that a restore has replaced the source's cluster
+	CopyBatchPrefix  = CopyPrefix + "batches/"      // each object lists the slots of chunks that are uploaded in parallel
+	CopyOriginPrefix = CopyPrefix + "origins/"      // each object names a snapshot from which the copy resumed after a gap
 
 	// BackupReportKey is in the cluster's own bucket, and records the copy's progress.
 	BackupReportKey = "backup.json"

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/memory"
 	"github.com/netsy-io/netsy/pkg/base/version"
 	"github.com/netsy-io/netsy/pkg/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -92,6 +93,8 @@ func (proc *nodeProcess) serveNode(ctx context.Context, n *node.Node, health *he
 
 	if err = n.Run(ctx); errors.Is(err, node.ErrReload) {
 		stop(errReloading)
+	} else if registry.Retired(err) {
+		stop(err) // the copier notes it in the second bucket
 	}
 	stop(nil)
 	if errors.Is(err, node.ErrRemoved) && !errors.Is(err, node.ErrDiskNeeded) {

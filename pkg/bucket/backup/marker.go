@@ -86,6 +86,9 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 	if err := s.matches(ctx, &cluster); err != nil {
 		return nil, err
 	}
+	if err := c.noteReplaced(ctx, &cluster); err != nil {
+		return nil, err
+	}
 	if err := c.probe(ctx); err != nil {
 		return nil, err
 	}

@@ -34,6 +34,12 @@ func (c *Copier) Run(ctx context.Context) {
 	wg.Go(func() { c.keepArchiving(ctx, followed) })
 	wg.Go(func() { c.keepChecking(ctx) })
 	failures, turn := failureLog{Copier: c, stage: stageLog}, turn{Copier: c}
+	defer func() {
+		if err := c.leaveLastNote(ctx); err != nil {
+			c.o.Logger.Error("the copy can't be marked as that of a replaced cluster: delete it once the new cluster has a copy",
+				"event", logevent.BackupFailed, "stage", stageLog, "error", objectstore.Message(err))
+		}
+	}()
 	var checked time.Time // when follow last ran in this turn
 	for ctx.Err() == nil {
 		mine := turn.take(ctx)

@@ -45,6 +45,14 @@ func (m Move) IsUnfinishedRestore() bool { return m.IsRestore() && !m.Restore.Pu
 // IsZero reports whether there is no move.
 func (m Move) IsZero() bool { return m == Move{} }
 
+// ReplacedBy returns the restore that has retired c, or zero.
+func (c Cluster) ReplacedBy() Move {
+	if c.Durability.Mode == ModeRetired && c.Move.IsRestore() {
+		return c.Move
+	}
+	return Move{}
+}
+
 // RetiredError is the result of reading the cluster.json of a cluster that has moved.
 type RetiredError struct{ Cluster Cluster }
 

@@ -27,6 +27,8 @@ type Vacancy struct {
 type Copy struct {
 	Source string // the display name of the source bucket
 	Moving bool   // the bucket is the destination of a move
+
+	ReplacedBy string // the bucket of a restore that has replaced the source's cluster
 }
 
 func (c *Collector) vacancy(ctx context.Context, asked []Asked) (v Vacancy) {
@@ -46,7 +48,8 @@ func (c *Collector) vacancy(ctx context.Context, asked []Asked) (v Vacancy) {
 		v.Waiting = newNodes(asked)
 	}
 	if marker, _ := backup.ReadMarker(ctx, c.o.Store); marker != nil {
-		v.Copy = &Copy{Source: marker.Source, Moving: state.Has(bucket.CopyMoveKey)}
+		next, _ := backup.ReplacedBy(ctx, c.o.Store)
+		v.Copy = &Copy{Source: marker.Source, Moving: state.Has(bucket.CopyMoveKey), ReplacedBy: next.To}
 	}
 	return v
 }

@@ -126,26 +126,31 @@ func diskFindings(s *Observation) []Finding {
 		withFix(advice.Command{"mv", d.Dir, d.Dir + s.Now.UTC().Format(".2006-01-02-150405")}, "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
-// intoSibling adds a sibling of the cluster's prefix as the destination of a rescue. A cluster at the root of its
-// bucket has no sibling, so the command has a placeholder for the operator to fill in.
+// intoSibling adds a sibling of the cluster's prefix as the destination of a rescue.
 func (s *Observation) intoSibling(rescue advice.Command) advice.Command {
-	path, query, hasQuery := strings.Cut(s.URL, "?")
-	path = strings.TrimSuffix(path, "/")
-	scheme, rest, remote := strings.Cut(path, "://")
-	switch {
-	case s.URL == "":
+	if s.URL == "" {
 		return advice.Netsyctl("status")
+	}
+	return append(rescue, "--into", sibling(s.URL, "-rescued"))
+}
+
+// sibling returns the URL of a prefix beside that of url. The root of a bucket has no sibling, so the result then has a
+// placeholder for the operator to fill in.
+func sibling(url, suffix string) string {
+	path, query, hasQuery := strings.Cut(url, "?")
+	path = strings.TrimSuffix(path, "/")
+	switch scheme, rest, remote := strings.Cut(path, "://"); {
 	case !remote:
-		path, hasQuery = s.URL+"-rescued", false
+		return url + suffix
 	case strings.Contains(rest, "/"):
-		path += "-rescued"
+		path += suffix
 	default:
 		path = scheme + "://NEW_BUCKET"
 	}
 	if hasQuery {
 		path += "?" + query
 	}
-	return append(rescue, "--into", path)
+	return path
 }
 
 // capital capitalizes text, which must begin with an ASCII letter.

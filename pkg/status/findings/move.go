@@ -59,6 +59,9 @@ func inactiveBucketFindings(s *Observation) []Finding {
 			withFix(s.moveTo(to), "Nothing.")}
 	case s.Copy == nil:
 		return nil
+	case s.Copy.ReplacedBy != "":
+		return []Finding{trouble(fmt.Sprintf("%s holds a copy of %s, whose cluster a restore into %s has replaced.", s.View.Store, s.Copy.Source, s.Copy.ReplacedBy),
+			"It is no backup of the new cluster. Delete it once that has a copy of its own.")}
 	case s.Copy.Moving:
 		f := trouble(fmt.Sprintf("A move from %s to this bucket was prepared or interrupted, so no cluster can run here yet.", s.Copy.Source),
 			"Finish the move, which retires the old bucket. Restore from this copy only if the old bucket is lost.").
@@ -67,8 +70,8 @@ func inactiveBucketFindings(s *Observation) []Finding {
 		return []Finding{f}
 	}
 	return []Finding{trouble(fmt.Sprintf("%s holds a copy of %s, and no cluster.", s.View.Store, s.Copy.Source),
-		"If that bucket and all disks are lost, restore the copy into it or into another empty bucket, and start nodes there.").
-		withFix(advice.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
+		"If that bucket and all disks are lost, restore the copy into a bucket or prefix that no cluster has used, and start nodes there.").
+		withFix(advice.Netsyctl("restore", "--into", sibling(urlOf(s.Copy.Source), "-restored")), "Writes that had not been copied, normally those of the last minute.")}
 }
 
 // moveTo returns the command that finishes a move to the named store.

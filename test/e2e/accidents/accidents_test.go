@@ -107,7 +107,7 @@ var accidents = []accident{
 		s.KillAll()
 		s.must(os.RemoveAll(s.Bucket.Dir))
 		s.follow("holds a copy", "--bucket", s.Path("copy"))
-		s.beginIn(s.Bucket.Dir)
+		s.beginIn(s.Bucket.Dir + "-restored")
 	}},
 	{"a chunk is damaged", 1, nil, func(s *scene) {
 		s.putObject(objectlog.ChunkKey(3), "junk")

@@ -9,7 +9,18 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
+
+func awaitCopy(c *cluster.Cluster, revision int64) {
+	c.Await("status shows that the copy has the write", func(context.Context) error {
+		var status struct{ Backup struct{ Revision int64 } }
+		if c.CtlJSON(&status, "status", "-o", "json"); status.Backup.Revision < revision {
+			return fmt.Errorf("the copy is at revision %d", status.Backup.Revision)
+		}
+		return nil
+	})
+}
 
 // TestLostRegion has an embedded compactor maintain a second bucket, loses the node and its bucket, and recovers from
 // the copy.
@@ -20,13 +31,7 @@ func TestLostRegion(t *testing.T) {
 	node := c.Node("node-1")
 	put, err := c.Etcd().Put(t.Context(), "key", "copied")
 	must(t, err)
-	c.Await("status shows that the copy has the write", func(context.Context) error {
-		var status struct{ Backup struct{ Revision int64 } }
-		if c.CtlJSON(&status, "status", "-o", "json"); status.Backup.Revision < put.Header.Revision {
-			return fmt.Errorf("the copy is at revision %d", status.Backup.Revision)
-		}
-		return nil
-	})
+	awaitCopy(c, put.Header.Revision)
 	if !strings.Contains(node.Page("/metrics"), "\nnetsy_backup_lag_seconds ") {
 		t.Error("the node has no metric of the lag")
 	}
@@ -93,4 +98,33 @@ func TestOtherAccount(t *testing.T) {
 	}
 	c.CtlEnv = map[string]string{"NETSY_CONFIG": ""}
 	c.Ctl("bucket", "verify", "--bucket", third.URL())
+}
+
+// TestCopyOfReplacedCluster restores a cluster with --retire-source, and later takes its old copy for the successor's.
+func TestCopyOfReplacedCluster(t *testing.T) {
+	t.Parallel()
+	second, successor := cluster.S3(t), cluster.Directory(t)
+	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--backup-bucket", second.URL()))
+	put, err := c.Etcd().Put(t.Context(), "key", "old")
+	must(t, err)
+	awaitCopy(c, put.Header.Revision)
+	c.Ctl("restore", "--at", fmt.Sprint(put.Header.Revision), "--into", successor.Dir, "--retire-source", "--yes")
+	c.Node("node-1").Exit(proc.EventTimeout)
+
+	if r := c.TryCtl("status", "--bucket", second.URL()); !strings.Contains(r.Stdout, "no backup of the new cluster") {
+		t.Errorf("the old copy's status: %+v", r)
+	}
+	restore := []string{"restore", "--bucket", second.URL(), "--into", cluster.Directory(t).Dir}
+	if r := c.TryCtl(restore...); r.Status == 0 || !strings.Contains(r.Stderr, "none of the writes to file://"+successor.Dir) {
+		t.Errorf("a restore of the old copy: %+v", r)
+	}
+	const seen int64 = 3e12
+	var restored struct {
+		JumpedTo int64 `json:"jumped_to"`
+		Warnings []string
+	}
+	c.CtlJSON(&restored, append(restore, "--above-revision", fmt.Sprint(seen), "-o", "json")...)
+	if restored.JumpedTo <= seen || !strings.Contains(strings.Join(restored.Warnings, "\n"), "restore its own copy") {
+		t.Errorf("with --above-revision %d: %+v", seen, restored)
+	}
 }

@@ -55,13 +55,14 @@ func ChosenJump(c *command.Call) (JumpChoice, error) {
 	return j, nil
 }
 
-// From returns the Past that a jump from a source must exceed. source is the source's cluster.json, or zero.
+// From returns the Past that a jump from a source must exceed. epoch is that of the source's cluster.json, and next the
+// restore that has replaced its cluster. Each may be zero.
 //
 // A source that a restore has retired has successors, whose revisions it doesn't record. Each further restore has added
 // billions to them, so the clock is not above them, and only the operator can tell where they have got to.
-func (j JumpChoice) From(source registry.Cluster) (restore.Past, error) {
-	past, next := j.Past.With(record.Pos{Epoch: source.Epoch}), source.Move
-	if !j.Jump || source.Durability.Mode != registry.ModeRetired || !next.IsRestore() {
+func (j JumpChoice) From(epoch record.Epoch, next registry.Move) (restore.Past, error) {
+	past := j.Past.With(record.Pos{Epoch: epoch})
+	if !j.Jump || next.IsZero() {
 		return past, nil
 	}
 	if j.Past.Revision == 0 {

@@ -293,10 +293,14 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 		r.into.settings = doc.Record
 	}
 	above := r.jump.Past.With(record.Pos{Epoch: cluster.Epoch})
-	if r.confirm == nil { // with --retire-source, a retired source allows only the restore that has retired it
-		if above, err = r.jump.From(cluster); err != nil {
-			return result, err
-		}
+	switch {
+	case marker != nil:
+		above, outdated, err = r.aboveCopy(ctx)
+	case r.confirm == nil: // with --retire-source, a retired source allows only the restore that has retired it
+		above, err = r.jump.From(cluster.Epoch, cluster.ReplacedBy())
+	}
+	if err != nil {
+		return result, err
 	}
 	built, err := r.build(ctx, restore.Options{
 		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir, Auth: r.auth,

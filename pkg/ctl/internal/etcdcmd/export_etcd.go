@@ -89,7 +89,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		members = recordedMembers(doc.Cutover)
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: jump.Jump}
-	if ex.above, err = jump.From(doc.Cluster); err != nil {
+	if ex.above, err = jump.From(doc.Cluster.Epoch, doc.Cluster.ReplacedBy()); err != nil {
 		return nil, err
 	}
 	ex.above.InFile = b.IsFile()
