@@ -18,11 +18,12 @@ import (
 )
 
 const (
-	// batchBytes bounds the data of one transaction. bbolt keeps all its new entries in one node, and searches that for
-	// each of them. At this size, copying the pages on the path to the last leaf is still a small overhead.
-	batchBytes = 1 << 20
-	// batchesPerSync has the reason that fsutil.Steady gives.
-	batchesPerSync = 16
+	// batchBytes bounds the data that one transaction holds in memory, and the data between two syncs, for the reason that
+	// fsutil.Steady gives. Entries in random order need large transactions, because each rewrites every page that it touches.
+	batchBytes = 16 << 20
+	// orderedBatchBytes is the bound for entries in ascending order. bbolt keeps those of a transaction in one node, and
+	// searches that for each of them.
+	orderedBatchBytes = 1 << 20
 	// mappedBytes is the address space that a new file gets. Each time that bbolt outgrows it, it copies the open transaction.
 	mappedBytes = 1 << 30
 	// entryOverhead is the size of an entry in addition to its key and value.
@@ -36,11 +37,12 @@ const (
 
 // newDB is a bbolt database being written, in transactions of a bounded size. Whoever keeps the file must sync it.
 type newDB struct {
-	db      *bolt.DB
-	tx      *bolt.Tx
-	bytes   int    // of tx
-	encoded []byte // the values of tx's entries, which bbolt refers to until the commit
-	batches int
+	db       *bolt.DB
+	tx       *bolt.Tx
+	batch    int    // the bound on bytes
+	bytes    int    // of tx
+	encoded  []byte // the values of tx's entries, which bbolt refers to until the commit
+	unsynced int
 }
 
 func createDB(path string) (*newDB, error) {
@@ -50,7 +52,7 @@ func createDB(path string) (*newDB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: create %s: %w", path, err)
 	}
-	d := &newDB{db: db}
+	d := &newDB{db: db, batch: batchBytes}
 	if err := d.buckets(); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -98,14 +100,16 @@ func (d *newDB) put(bucket, k, v []byte) error {
 	if err := b.Put(k, v); err != nil {
 		return fmt.Errorf("etcdsnap: write: %w", err)
 	}
-	if d.bytes += len(k) + len(v) + entryOverhead; d.bytes < batchBytes {
+	if d.bytes += len(k) + len(v) + entryOverhead; d.bytes < d.batch {
 		return nil
 	}
 	if err := d.commit(); err != nil {
 		return err
 	}
+	d.unsynced += d.bytes
 	d.bytes, d.encoded = 0, d.encoded[:0]
-	if d.batches++; d.batches%batchesPerSync == 0 {
+	if d.unsynced >= batchBytes {
+		d.unsynced = 0
 		if err := d.db.Sync(); err != nil {
 			return fmt.Errorf("etcdsnap: sync: %w", err)
 		}
