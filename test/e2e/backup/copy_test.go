@@ -111,7 +111,7 @@ func TestCopyOfReplacedCluster(t *testing.T) {
 	c.Ctl("restore", "--at", fmt.Sprint(put.Header.Revision), "--into", successor.Dir, "--retire-source", "--yes")
 	c.Node("node-1").Exit(proc.EventTimeout)
 
-	if r := c.TryCtl("status", "--bucket", second.URL()); !strings.Contains(r.Stdout, "no backup of the new cluster") {
+	if r := c.TryCtl("status", "--bucket", second.URL()); !strings.Contains(r.Stderr, "no backup of the new cluster") {
 		t.Errorf("the old copy's status: %+v", r)
 	}
 	restore := []string{"restore", "--bucket", second.URL(), "--into", cluster.Directory(t).Dir}
