@@ -13,6 +13,10 @@ import (
 	"testing"
 	"time"
 
+	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/kv/lease"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -262,6 +266,30 @@ type failing struct {
 }
 
 func (f *failing) Next() (record.Record, error) { return record.Record{}, f.err }
+
+// TestExportOfManyTransactions checks that no value is overwritten in the buffer that the transactions share.
+func TestExportOfManyTransactions(t *testing.T) {
+	const size = 10 << 10
+	recs := make([]record.Record, (batchBytes+2*orderedBatchBytes)/size)
+	for i := range recs {
+		rev, key := record.Revision(i+2), fmt.Appendf(nil, "key-%06d", i)
+		recs[i] = record.Record{Revision: rev, Key: key, Value: bytes.Repeat(key, size/len(key)), Created: true, CreateRevision: rev, Version: 1}
+	}
+	path, _ := exported(t, 0, recs)
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true})
+	check(t, err)
+	defer db.Close()
+	check(t, db.View(func(tx *bolt.Tx) error {
+		for _, want := range recs {
+			var got mvccpb.KeyValue
+			check(t, proto.Unmarshal(tx.Bucket(bucketKey).Get(place{revision: want.Revision}.bytes()), &got))
+			if !bytes.Equal(got.Key, want.Key) || !bytes.Equal(got.Value, want.Value) {
+				t.Fatalf("revision %d has the key %q and the value %.20q, want those of %q", want.Revision, got.Key, got.Value, want.Key)
+			}
+		}
+		return nil
+	}))
+}
 
 // BenchmarkMicroSpool writes the file that a node sends for etcdctl snapshot save.
 func BenchmarkMicroSpool(b *testing.B) {
