@@ -56,7 +56,7 @@ var serviceForm = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT_\d+_(TCP
 // It refuses an empty variable that the program reads, and an unknown one that closely matches an unset variable of the
 // program. Other unknown variables only cause a warning, because they may belong to the user or to a newer version.
 func CheckVariables(program Program, environ []string, hasFlag func(flag string) bool) (refused, warnings Problems) {
-	readers := variableReaders()
+	readers, isServer := variableReaders(), program != CtlProgram
 	isSet := func(name string) bool { return !flags.IsEmpty(valueIn(environ, name)) || hasFlag(FlagOf(name)) }
 	isWanted := func(name string) bool { return readers[name]&program != 0 && !isSet(name) }
 	for _, entry := range environ {
@@ -65,7 +65,7 @@ func CheckVariables(program Program, environ []string, hasFlag func(flag string)
 		warn := func(message string) { warnings = append(warnings, Problem{Path: name, Message: message}) }
 		_, known := readers[name]
 		// Without a certificate, a server has no use for a certificate's key, so the operator means the master key.
-		strayKey := name == "NETSY_KEY_FILE" && program != CtlProgram && !isSet("NETSY_CERT_FILE")
+		strayKey := name == "NETSY_KEY_FILE" && isServer && !isSet("NETSY_CERT_FILE")
 		if flags.IsEmpty(value) {
 			meansUnset := flags.Clean(value) == "" && slices.Contains(unsetIfEmpty, name) // unlike a list without entries
 			if isWanted(name) && !meansUnset {
@@ -76,14 +76,15 @@ func CheckVariables(program Program, environ []string, hasFlag func(flag string)
 		if (known && !strayKey) || ofService(name, value) {
 			continue
 		}
-		ours := strings.HasPrefix(name, "NETSY_")
-		if !ours && !meansMasterKey(name) {
+		// netsyctl demands a key where it needs one. A server that ignored this variable would go on writing plain text.
+		ours, forMasterKey := strings.HasPrefix(name, "NETSY_"), isServer && meansMasterKey(name)
+		if !ours && !forMasterKey {
 			continue
 		}
 		switch nearest, distance := nearestVariable(name, readers); {
 		case !known && distance <= typoDistance && isWanted(nearest):
 			refuse("is not a setting - did you mean " + nearest + "?")
-		case meansMasterKey(name) && !isSet(encryptionVariable):
+		case forMasterKey && !isSet(encryptionVariable):
 			refuse("is not a setting - did you mean " + encryptionVariable + "?")
 		case known:
 		case distance <= 2*typoDistance:

@@ -132,3 +132,15 @@ func TestVariablesAreKnown(t *testing.T) {
 		t.Errorf("only %d variables were found", seen)
 	}
 }
+
+// netsyctl runs in a shell, among the user's own variables.
+func TestCtlRefusesOnlyTypos(t *testing.T) {
+	for name, want := range map[string]bool{
+		"NETSY_ENCRYPTON_KEY": true, "NETSY_BUKET": true,
+		"NETSY_KEY": false, "NETSY_MASTER_KEY": false, "NETSY_ENCRYPTION_KEY_ARN": false, "ETCD_ENCRYPTION_KEY": false,
+	} {
+		if refused, _ := CheckVariables(CtlProgram, []string{name + "=x"}, func(string) bool { return false }); (len(refused) > 0) != want {
+			t.Errorf("%s: got %v, want a refusal: %t", name, refused, want)
+		}
+	}
+}

@@ -26,8 +26,8 @@ const (
 // listenerCertificateFindings reports the certificates of client listeners that have expired, or soon will.
 func listenerCertificateFindings(s *Observation) []Finding {
 	return slices.Concat(
-		listenerExpiry(s, "The client listeners' certificate", "Issue a new one, and replace the files of `--cert-file` and `--key-file`; or replace `--ca-key-file` with a new CA's key.",
-			expiryBeforeCA),
+		listenerExpiry(s, "The client listeners' certificate",
+			"Issue a new one, and replace the files of `--cert-file` and `--key-file`. If the nodes issue their own, give `--ca-key-file` a new CA's key.", expiryBeforeCA),
 		listenerExpiry(s, "The clients' CA", "Add a new CA to `--trusted-ca-file`, and give the clients and the listeners certificates from it.",
 			func(c clusterview.Clients) time.Time { return c.CAExpires }))
 }

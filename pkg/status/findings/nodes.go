@@ -115,7 +115,7 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 			"Write less, or give it more bandwidth: see docs/operate/cost.md#network."), true
 	case Code(st.WarningCode) == CodeCertificate:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
-			"Correct the file, or its owner and mode. No restart is needed: see docs/secure/own-ca.md#renewal."), true
+			"Correct the file, or its owner and mode. No restart is needed."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:
