@@ -195,10 +195,18 @@ func passes(req *etcdserverpb.RangeRequest, modified, created int64) bool {
 
 // withoutValues replaces each element of kvs that has a value by a copy that has none.
 func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
+	n := 0
+	for _, kv := range kvs {
+		if kv.Value != nil {
+			n++
+		}
+	}
+	copies := make([]mvccpb.KeyValue, n)
 	for i, kv := range kvs {
 		if kv.Value != nil {
 			// Copy field by field. Encoding another response writes to kv, so copying the whole struct would be a data race.
-			kvs[i] = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
+			copies[0] = mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
+			kvs[i], copies = &copies[0], copies[1:]
 		}
 	}
 	return kvs

@@ -2,13 +2,13 @@
 //
 // Each function returns what proto.Size does. proto.Size interprets a table of fields, and a node measures every
 // response to every watch several times: that took a ninth of a node's processor time with 200 watchers of one prefix.
+// The node builds these messages itself, so they have no unknown fields.
 package kvsize
 
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 )
 
 // tag is the size of a field's number and type. No field of these messages has a number above 15.
@@ -20,12 +20,12 @@ func Field(size int) int { return tag + protowire.SizeBytes(size) }
 // KeyValue returns the size of kv.
 func KeyValue(kv *mvccpb.KeyValue) int {
 	return text(len(kv.Key)) + number(kv.CreateRevision) + number(kv.ModRevision) + number(kv.Version) +
-		text(len(kv.Value)) + number(kv.Lease) + unknown(kv)
+		text(len(kv.Value)) + number(kv.Lease)
 }
 
 // Event returns the size of e.
 func Event(e *mvccpb.Event) int {
-	size := number(int64(e.Type)) + unknown(e)
+	size := number(int64(e.Type))
 	if e.Kv != nil {
 		size += Field(KeyValue(e.Kv))
 	}
@@ -37,12 +37,12 @@ func Event(e *mvccpb.Event) int {
 
 // Header returns the size of h.
 func Header(h *pb.ResponseHeader) int {
-	return number(h.ClusterId) + number(h.MemberId) + number(h.Revision) + number(h.RaftTerm) + unknown(h)
+	return number(h.ClusterId) + number(h.MemberId) + number(h.Revision) + number(h.RaftTerm)
 }
 
 // Range returns the size of r.
 func Range(r *pb.RangeResponse) int {
-	size := headerField(r.Header) + flag(r.More) + number(r.Count) + unknown(r)
+	size := headerField(r.Header) + flag(r.More) + number(r.Count)
 	for _, kv := range r.Kvs {
 		size += Field(KeyValue(kv))
 	}
@@ -52,7 +52,7 @@ func Range(r *pb.RangeResponse) int {
 // Watch returns the size of r.
 func Watch(r *pb.WatchResponse) int {
 	size := headerField(r.Header) + number(r.WatchId) + flag(r.Created) + flag(r.Canceled) + number(r.CompactRevision) +
-		text(len(r.CancelReason)) + flag(r.Fragment) + unknown(r)
+		text(len(r.CancelReason)) + flag(r.Fragment)
 	for _, e := range r.Events {
 		size += Field(Event(e))
 	}
@@ -87,5 +87,3 @@ func text(length int) int {
 	}
 	return Field(length)
 }
-
-func unknown(m proto.Message) int { return len(m.ProtoReflect().GetUnknown()) }

@@ -33,9 +33,6 @@ func fill(r *rand.Rand, m protoreflect.Message) {
 			}[f.Kind()]))
 		}
 	}
-	if r.IntN(10) == 0 {
-		m.SetUnknown([]byte{0xf8, 0x07, 1})
-	}
 }
 
 func TestSizesAreProtobufs(t *testing.T) {

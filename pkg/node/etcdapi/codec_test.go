@@ -41,25 +41,10 @@ func (r sample) number() int64 {
 	return []int64{0, 0, 1, 127, 128, 1 << 32, -1, r.Int64()}[r.IntN(8)]
 }
 
-// merge adds fields to a message.
-var merge = proto.UnmarshalOptions{Merge: true}
-
-// addUnknown sometimes adds a field that a later version might have.
-func (r sample) addUnknown(m proto.Message) {
-	if r.IntN(40) > 0 {
-		return
-	}
-	if err := merge.Unmarshal([]byte{0xf8, 0x07, byte(r.IntN(128))}, m); err != nil {
-		panic(err)
-	}
-}
-
 func (r sample) kv() *mvccpb.KeyValue {
-	kv := &mvccpb.KeyValue{
+	return &mvccpb.KeyValue{
 		Key: r.bytes(), CreateRevision: r.number(), ModRevision: r.number(), Version: r.number(), Value: r.bytes(), Lease: r.number(),
 	}
-	r.addUnknown(kv)
-	return kv
 }
 
 func (r sample) event() *mvccpb.Event {
@@ -70,7 +55,6 @@ func (r sample) event() *mvccpb.Event {
 	if r.IntN(2) > 0 {
 		e.PrevKv = r.kv()
 	}
-	r.addUnknown(e)
 	return e
 }
 
@@ -86,14 +70,11 @@ func (r sample) rangeResponse() *pb.RangeResponse {
 	for range r.IntN(30) {
 		resp.Kvs = append(resp.Kvs, r.kv())
 	}
-	r.addUnknown(resp)
 	return resp
 }
 
 func (r sample) part() *pb.RangeStreamResponse {
-	part := &pb.RangeStreamResponse{RangeResponse: r.rangeResponse()}
-	r.addUnknown(part)
-	return part
+	return &pb.RangeStreamResponse{RangeResponse: r.rangeResponse()}
 }
 
 func (r sample) watchResponse() *pb.WatchResponse {
@@ -104,7 +85,6 @@ func (r sample) watchResponse() *pb.WatchResponse {
 	for range r.IntN(15) {
 		resp.Events = append(resp.Events, r.event())
 	}
-	r.addUnknown(resp)
 	return resp
 }
 
@@ -205,9 +185,6 @@ func TestSharedEventsEncodeAsGRPC(t *testing.T) {
 			var events []*mvccpb.Event
 			for range 1 + r.IntN(2) {
 				kv := &mvccpb.KeyValue{Key: []byte("k/"), ModRevision: rev + 1, Value: make([]byte, inPieces), Lease: r.number()}
-				if rev%2 == 0 {
-					must(b.T, merge.Unmarshal([]byte{0xf8, 0x07, 1}, kv)) // an unknown field
-				}
 				events = append(events, &mvccpb.Event{Kv: kv, PrevKv: r.event().PrevKv})
 			}
 			hub.Publish(record.Revision(rev+1), events)

@@ -5,7 +5,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/pkg/kv/kvsize"
 	"github.com/netsy-io/netsy/pkg/kv/watch"
@@ -128,9 +127,6 @@ func (e *encoder) bytes(field protowire.Number, b []byte) {
 	}
 }
 
-// unknown ends m with the fields that it was decoded with, and that this version of the API lacks.
-func (e *encoder) unknown(m proto.Message) { e.buf = append(e.buf, m.ProtoReflect().GetUnknown()...) }
-
 func (e *encoder) header(h *pb.ResponseHeader) {
 	if h == nil {
 		return
@@ -140,7 +136,6 @@ func (e *encoder) header(h *pb.ResponseHeader) {
 	e.number(2, int64(h.MemberId))
 	e.number(3, h.Revision)
 	e.number(4, int64(h.RaftTerm))
-	e.unknown(h)
 }
 
 func (e *encoder) keyValue(field protowire.Number, kv *mvccpb.KeyValue) {
@@ -159,7 +154,6 @@ func (e *encoder) keyValue(field protowire.Number, kv *mvccpb.KeyValue) {
 		e.bytes(5, kv.Value)
 	}
 	e.number(6, kv.Lease)
-	e.unknown(kv)
 }
 
 // events writes the last field of a watch response.
@@ -169,7 +163,6 @@ func (e *encoder) events(events []*mvccpb.Event) {
 		e.number(1, int64(ev.Type))
 		e.keyValue(2, ev.Kv)
 		e.keyValue(3, ev.PrevKv)
-		e.unknown(ev)
 	}
 }
 
@@ -180,7 +173,6 @@ func (e *encoder) rangeResponse(r *pb.RangeResponse) {
 	}
 	e.flag(3, r.More)
 	e.number(4, r.Count)
-	e.unknown(r)
 }
 
 func (e *encoder) watchResponse(r *pb.WatchResponse) {
@@ -192,7 +184,6 @@ func (e *encoder) watchResponse(r *pb.WatchResponse) {
 	e.bytes(6, []byte(r.CancelReason))
 	e.flag(7, r.Fragment)
 	e.events(r.Events)
-	e.unknown(r)
 }
 
 func encodeRange(r *pb.RangeResponse) mem.BufferSlice {
@@ -204,10 +195,9 @@ func encodeRange(r *pb.RangeResponse) mem.BufferSlice {
 // encodePart encodes one part of a RangeStream, which must have a RangeResponse.
 func encodePart(m *pb.RangeStreamResponse) mem.BufferSlice {
 	size := kvsize.Range(m.RangeResponse)
-	e := newEncoder(kvsize.Field(size)+len(m.ProtoReflect().GetUnknown()), largeInRange(m.RangeResponse), true)
+	e := newEncoder(kvsize.Field(size), largeInRange(m.RangeResponse), true)
 	e.prefix(1, size)
 	e.rangeResponse(m.RangeResponse)
-	e.unknown(m)
 	return e.finish()
 }
 
