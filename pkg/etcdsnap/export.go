@@ -103,7 +103,7 @@ func Spool(ctx context.Context, dir string, src Source, o ExportOptions) (_ *os.
 
 // write writes the records of src to db, and closes it.
 func write(ctx context.Context, db *newDB, src Source, o ExportOptions) (ExportSummary, error) {
-	db.batch = orderedBatchBytes
+	db.ordered = true
 	e := &export{db: db, purged: src.Header().Purged, held: map[string]int64{}, recorded: map[int64]int64{}, users: auth.New()}
 	e.summary.Compacted = e.purged
 	if o.Trimmed {

@@ -269,8 +269,8 @@ func (f *failing) Next() (record.Record, error) { return record.Record{}, f.err 
 
 // TestExportOfManyTransactions checks that no value is overwritten in the buffer that the transactions share.
 func TestExportOfManyTransactions(t *testing.T) {
-	const size = 10 << 10
-	recs := make([]record.Record, (batchBytes+2*orderedBatchBytes)/size)
+	const size = 2 << 10
+	recs := make([]record.Record, batchBytes/size+orderedBatch/2)
 	for i := range recs {
 		rev, key := record.Revision(i+2), fmt.Appendf(nil, "key-%06d", i)
 		recs[i] = record.Record{Revision: rev, Key: key, Value: bytes.Repeat(key, size/len(key)), Created: true, CreateRevision: rev, Version: 1}

@@ -21,9 +21,9 @@ const (
 	// batchBytes bounds the data that one transaction holds in memory, and the data between two syncs, for the reason that
 	// fsutil.Steady gives. Entries in random order need large transactions, because each rewrites every page that it touches.
 	batchBytes = 16 << 20
-	// orderedBatchBytes is the bound for entries in ascending order. bbolt keeps those of a transaction in one node, and
+	// orderedBatch bounds the entries of one transaction if they are in ascending order. bbolt keeps those in one node, and
 	// searches that for each of them.
-	orderedBatchBytes = 1 << 20
+	orderedBatch = 4096
 	// mappedBytes is the address space that a new file gets. Each time that bbolt outgrows it, it copies the open transaction.
 	mappedBytes = 1 << 30
 	// entryOverhead is the size of an entry in addition to its key and value.
@@ -39,7 +39,8 @@ const (
 type newDB struct {
 	db       *bolt.DB
 	tx       *bolt.Tx
-	batch    int    // the bound on bytes
+	ordered  bool   // the entries come in ascending order
+	entries  int    // of tx
 	bytes    int    // of tx
 	encoded  []byte // the values of tx's entries, which bbolt refers to until the commit
 	unsynced int
@@ -52,7 +53,7 @@ func createDB(path string) (*newDB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: create %s: %w", path, err)
 	}
-	d := &newDB{db: db, batch: batchBytes}
+	d := &newDB{db: db}
 	if err := d.buckets(); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -100,14 +101,15 @@ func (d *newDB) put(bucket, k, v []byte) error {
 	if err := b.Put(k, v); err != nil {
 		return fmt.Errorf("etcdsnap: write: %w", err)
 	}
-	if d.bytes += len(k) + len(v) + entryOverhead; d.bytes < d.batch {
+	d.entries, d.bytes = d.entries+1, d.bytes+len(k)+len(v)+entryOverhead
+	if isFull := d.bytes >= batchBytes || d.ordered && d.entries >= orderedBatch; !isFull {
 		return nil
 	}
 	if err := d.commit(); err != nil {
 		return err
 	}
 	d.unsynced += d.bytes
-	d.bytes, d.encoded = 0, d.encoded[:0]
+	d.entries, d.bytes, d.encoded = 0, 0, d.encoded[:0]
 	if d.unsynced >= batchBytes {
 		d.unsynced = 0
 		if err := d.db.Sync(); err != nil {
