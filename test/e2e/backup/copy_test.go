@@ -118,6 +118,10 @@ func TestCopyOfReplacedCluster(t *testing.T) {
 	if r := c.TryCtl(restore...); r.Status == 0 || !strings.Contains(r.Stderr, "none of the writes to file://"+successor.Dir) {
 		t.Errorf("a restore of the old copy: %+v", r)
 	}
+	export := []string{"export", "etcd", "--bucket", second.URL(), "--out", t.TempDir() + "/etcd.db"}
+	if r := c.TryCtl(export...); r.Status == 0 || !strings.Contains(r.Stderr, "--above-revision") {
+		t.Errorf("an export of the old copy: %+v", r)
+	}
 	const seen int64 = 3e12
 	var restored struct {
 		JumpedTo int64 `json:"jumped_to"`

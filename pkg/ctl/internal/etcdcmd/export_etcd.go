@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/base/advice"
 	"github.com/netsy-io/netsy/pkg/base/text"
 	"github.com/netsy-io/netsy/pkg/bucket"
+	"github.com/netsy-io/netsy/pkg/bucket/backup"
 	"github.com/netsy-io/netsy/pkg/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/bucket/snapshot"
@@ -89,7 +90,13 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		members = recordedMembers(doc.Cutover)
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir(), auth: auth, jump: jump.Jump}
-	if ex.above, err = jump.From(doc.Cluster.Epoch, doc.Cluster.ReplacedBy()); err != nil {
+	next := doc.Cluster.ReplacedBy()
+	if next.IsZero() { // a copy has no cluster.json
+		if next, err = backup.ReplacedBy(c.Context, b.Store); err != nil {
+			return nil, err
+		}
+	}
+	if ex.above, err = jump.From(doc.Cluster.Epoch, next); err != nil {
 		return nil, err
 	}
 	ex.above.InFile = b.IsFile()
