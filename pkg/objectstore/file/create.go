@@ -7,12 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-
-	"github.com/netsy-io/netsy/pkg/base/fsutil"
 )
 
 // The store creates all its files and directories here, so that each gets the owner of the directory that holds it.
 // Otherwise netsyctl under sudo would leave a lock or objects that the node's account can't open.
+// The store's own directory is not made here: the owner of its parent may be anybody, and must not get the data.
 
 // createFile creates a file, and fails with fs.ErrExist if the name is taken.
 func createFile(path string) (*os.File, error) {
@@ -37,19 +36,6 @@ func makeDir(path string) error {
 		err = fmt.Errorf("%w: %s is an object, no key can be below it", errUnsuitable, path)
 	}
 	return err
-}
-
-// makeRoot durably creates the store's directory and its missing parents. The path must be absolute.
-func makeRoot(path string) error {
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if err := makeRoot(filepath.Dir(path)); err != nil {
-			return err
-		}
-		if err := makeDir(path); err != nil {
-			return err
-		}
-	}
-	return fsutil.MkdirAll(path, 0o700) // it syncs the name of a directory that exists
 }
 
 // inheritOwner gives what root has just created to the owner of its directory. It must not be called for a name that

@@ -29,28 +29,35 @@ func ownerOf(t *testing.T, path string) uint32 {
 }
 
 func TestRootWritesForTheOwner(t *testing.T) {
-	for _, below := range []string{".", "missing/bucket"} {
-		dir := othersDir(t)
-		s, err := Open(t.Context(), Config{Dir: filepath.Join(dir, below), Prefix: "p"})
-		testutil.Must(t, err)
-		writeAndCheck := func() {
-			for range 2 { // the second write leaves a spare file
-				_, err := s.Put(t.Context(), "a/b/c", []byte("x"), objectstore.Always())
-				testutil.Must(t, err)
-			}
-			testutil.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-				testutil.Equal(t, "the owner of "+path, ownerOf(t, path), owner)
-				return err
-			}))
-		}
-		writeAndCheck()
+	dir := othersDir(t)
+	s, err := Open(t.Context(), Config{Dir: dir, Prefix: "p"})
+	testutil.Must(t, err)
+	writeAndCheck(t, s, owner)
 
-		for _, name := range []string{"p", tempDir, lockName} {
-			testutil.Must(t, os.RemoveAll(filepath.Join(s.dir, name)))
-		}
-		testutil.Must(t, s.Reopen(t.Context()))
-		writeAndCheck()
+	for _, name := range []string{"p", tempDir, lockName} {
+		testutil.Must(t, os.RemoveAll(filepath.Join(s.dir, name)))
 	}
+	testutil.Must(t, s.Reopen(t.Context()))
+	writeAndCheck(t, s, owner)
+}
+
+// The owner of a home directory or a mounted disk must not get the data that root stores below it.
+func TestRootKeepsANewStore(t *testing.T) {
+	s, err := Open(t.Context(), Config{Dir: filepath.Join(othersDir(t), "missing/bucket")})
+	testutil.Must(t, err)
+	writeAndCheck(t, s, 0)
+}
+
+// writeAndCheck writes an object, and checks the owner of everything in the store.
+func writeAndCheck(t *testing.T, s *Store, want uint32) {
+	for range 2 { // the second write leaves a spare file
+		_, err := s.Put(t.Context(), "a/b/c", []byte("x"), objectstore.Always())
+		testutil.Must(t, err)
+	}
+	testutil.Must(t, filepath.WalkDir(s.dir, func(path string, _ fs.DirEntry, err error) error {
+		testutil.Equal(t, "the owner of "+path, ownerOf(t, path), want)
+		return err
+	}))
 }
 
 func TestRootGivesAwayNothingThatExisted(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -81,7 +82,7 @@ func open(ctx context.Context, cfg Config, sys sys) (*Store, error) {
 
 // prepare creates the directory and the store's internal files.
 func (s *Store) prepare() error {
-	if err := makeRoot(s.dir); err != nil {
+	if err := fsutil.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
 	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {
