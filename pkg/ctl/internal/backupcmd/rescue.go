@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -250,7 +251,7 @@ func (r *RescueResult) Table(w io.Writer) {
 	table.Row(w, "holds", strings.Join([]string{text.Plural(r.Keys, "key"), text.Plural(r.Leases, "lease"), text.Plural(r.Users, "user"), text.Plural(r.Quotas, "quota")}, ", "))
 	table.Row(w, "may be missing", r.Missing)
 	table.Row(w, "jump", ShowJump(r.JumpedTo))
-	table.Optional(w, "encrypted", r.Encrypted)
+	table.Row(w, "encrypted", cmp.Or(r.Encrypted, "no"))
 	table.Row(w, "settings", r.Settings)
 	if r.Key != "" {
 		table.Row(w, "next", "stop the old nodes; "+nextStep(r.Key, r.file, r.Encrypted != ""))

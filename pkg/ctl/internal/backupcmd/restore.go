@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -471,7 +472,7 @@ func (r *RestoreResult) Table(w io.Writer) {
 	}
 	table.Row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
 	table.Row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, text.Size(r.Size)))
-	table.Optional(w, "encrypted", r.Encrypted)
+	table.Row(w, "encrypted", cmp.Or(r.Encrypted, "no"))
 	if len(r.Settings) > 0 {
 		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see "+
 			advice.Netsyctl("config", "show").String())

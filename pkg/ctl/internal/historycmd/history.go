@@ -141,11 +141,12 @@ func (r *versionRow) preview() string {
 
 func (o *historyOutput) Table(w io.Writer) {
 	if o.Kind != "" {
-		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
+		table.Row(w, objectText(o.Name))
+		fmt.Fprintln(w)
 	}
 	if len(o.Changes) == 0 {
 		for _, line := range o.noTrace {
-			fmt.Fprintln(w, line)
+			table.Row(w, line)
 		}
 	} else {
 		table.Row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")

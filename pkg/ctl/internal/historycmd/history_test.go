@@ -54,6 +54,7 @@ func TestLookingBack(t *testing.T) {
 		l.Says(diff, "1 created, 0 changed, 1 deleted", `/app/\x1b[2J\t\xff`)
 		du, value := l.Run("du", "--details"), l.Run("get", odd)
 		l.Says(du, "in 2 keys", "2 old versions", "secrets", "shop")
+		l.Says(l.Run("history", "never\twritten"), `never\twritten`)
 		if all := diff + du + value + l.Run("history", odd); strings.ContainsAny(all, "\x1b\x07\t") {
 			t.Errorf("a key or value reaches the terminal unescaped:\n%q", all)
 		}
