@@ -267,7 +267,6 @@ type failing struct {
 
 func (f *failing) Next() (record.Record, error) { return record.Record{}, f.err }
 
-// TestExportOfManyTransactions checks that no value is overwritten in the buffer that the transactions share.
 func TestExportOfManyTransactions(t *testing.T) {
 	const size = 2 << 10
 	recs := make([]record.Record, batchBytes/size+orderedBatch/2)

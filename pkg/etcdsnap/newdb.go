@@ -39,10 +39,9 @@ const (
 type newDB struct {
 	db       *bolt.DB
 	tx       *bolt.Tx
-	ordered  bool   // the entries come in ascending order
-	entries  int    // of tx
-	bytes    int    // of tx
-	encoded  []byte // the values of tx's entries, which bbolt refers to until the commit
+	ordered  bool // the entries come in ascending order
+	entries  int  // of tx
+	bytes    int  // of tx
 	unsynced int
 }
 
@@ -109,7 +108,7 @@ func (d *newDB) put(bucket, k, v []byte) error {
 		return err
 	}
 	d.unsynced += d.bytes
-	d.entries, d.bytes, d.encoded = 0, 0, d.encoded[:0]
+	d.entries, d.bytes = 0, 0
 	if d.unsynced >= batchBytes {
 		d.unsynced = 0
 		if err := d.db.Sync(); err != nil {
@@ -120,12 +119,12 @@ func (d *newDB) put(bucket, k, v []byte) error {
 }
 
 // putEntry retains nothing of e.
-func (d *newDB) putEntry(e *entry) (err error) {
-	from := len(d.encoded)
-	if d.encoded, err = (proto.MarshalOptions{}).MarshalAppend(d.encoded, e.kv); err != nil {
+func (d *newDB) putEntry(e *entry) error {
+	value, err := proto.Marshal(e.kv)
+	if err != nil {
 		return fmt.Errorf("etcdsnap: %v: %w", e.place, err)
 	}
-	return d.put(bucketKey, e.bytes(), d.encoded[from:])
+	return d.put(bucketKey, e.bytes(), value)
 }
 
 // end writes the leases and the metadata that etcd expects. The first argument is the compaction revision, or 0 if
