@@ -1,12 +1,17 @@
 package kube
 
-import "time"
+import (
+	"bytes"
+	"encoding/json"
+	"time"
+)
 
 // endpointLease is for how long kube-apiserver announces its address. No flag changes it.
 const endpointLease = 15 * time.Second
 
 // LeaseDuration returns for how long a Lease object, or a kube-apiserver's endpoint lease, is valid after a renewal. It
-// returns 0 for any other key, and for a Lease that names no duration or is encrypted.
+// returns 0 for any other key, and for a Lease that names no duration or isn't plain protobuf or JSON. All writes wait
+// while the Primary calls this, so it must not inflate or convert what a client sends.
 func LeaseDuration(key, value []byte) time.Duration {
 	if !IsLease(key) {
 		return 0
@@ -18,12 +23,12 @@ func LeaseDuration(key, value []byte) time.Duration {
 }
 
 func leaseSeconds(value []byte) int32 {
-	if EncodingOf(value) == Protobuf {
+	if bytes.HasPrefix(value, protobufMagic) {
 		return int32(body(value).field(fieldSpec).number(leaseDurationSeconds))
 	}
 	var doc struct {
 		Spec struct{ LeaseDurationSeconds int32 }
 	}
-	decodeJSON(value, &doc)
+	_ = json.Unmarshal(value, &doc) // any other encoding leaves 0
 	return doc.Spec.LeaseDurationSeconds
 }
