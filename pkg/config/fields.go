@@ -157,7 +157,7 @@ var fields = []field{
 		usedBy(Nodes).live(),
 
 	optional("snapshot.threshold_records", func(c *Cluster) *int { return &c.Snapshot.ThresholdRecords }, 10000, integer(0, 1<<30),
-		"Write a snapshot after this many new records, if they amount to a quarter of the last snapshot's size (all of it, if that is over 32 MiB and under 30 minutes old), or to 10,000 chunks (more, if it is over 625 MiB). 0 disables this threshold.").
+		"Write a snapshot after this many new revisions, if they amount to a quarter of the last snapshot's size (all of it, if that is over 32 MiB and under 30 minutes old), or to 10,000 chunks (more, if it is over 625 MiB). 0 disables this threshold.").
 		usedBy(Compactors).live(),
 	optional("snapshot.threshold_size_mb", func(c *Cluster) *int { return &c.Snapshot.ThresholdSizeMB }, 10000, integer(0, 1<<30),
 		"Write a snapshot after this many MB of new log, if they amount to a quarter of the last snapshot's size (all of it, if that is over 32 MiB and under 30 minutes old). 0 disables this threshold.").
