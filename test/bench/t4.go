@@ -52,8 +52,11 @@ func t4Via(n int, url string) starter {
 			t.health = append(t.health, "http://"+addrs[1])
 			return t.add(addrs[0], cmd)
 		}
-		for range n {
+		for range n { // in turn, because one of several that start together in an empty bucket may exit
 			if err := add(); err != nil {
+				return err
+			}
+			if err := t.await(ctx, time.Minute, t.followersReady); err != nil {
 				return err
 			}
 		}
@@ -72,7 +75,7 @@ func t4Via(n int, url string) starter {
 		if n > 1 {
 			t.leads = byRole
 		}
-		return t.await(ctx, time.Minute, t.followersReady)
+		return nil
 	}
 }
 
