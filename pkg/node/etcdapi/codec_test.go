@@ -254,7 +254,8 @@ func FuzzCodec(f *testing.F) {
 		if left := maxTxnTotal; txn && measureTxn(b, 0, &left) != nil {
 			return // too large or malformed; etcd's decoder accepts some such input
 		}
-		if err := proto.Unmarshal(bytes.Clone(b), m); err != nil {
+		// The node builds its responses itself, so only a request can have unknown fields.
+		if err := (proto.UnmarshalOptions{DiscardUnknown: !txn}).Unmarshal(bytes.Clone(b), m); err != nil {
 			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(proto.Message), b)
 			return
 		}
